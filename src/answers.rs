@@ -51,8 +51,8 @@ pub use bonds::{Bond, BondMode};
 pub use cib::{Cib, Score};
 pub use devices::{Devices, DiskBus, NicModel, PCI_PORTS};
 pub use disk_policy::{DiskPolicy, SnapshotSchedule};
-pub(crate) use fencing::no_secret;
-pub use fencing::{ANOTHER_WAY, Bmc, Fencing, FencingMethod, GOES_WITH_THE_POWER};
+pub(crate) use fencing::is_public_parameter;
+pub use fencing::{BMC_ONLY_REMEDY, BMC_ONLY_WARNING, Bmc, Fencing, FencingMethod};
 pub use fixes::Fix;
 pub use guest_check::{GuestCheck, OnHang};
 pub use hypervisor::{Accelerator, Hypervisor, HypervisorKind};
@@ -60,7 +60,7 @@ pub use interfaces::StaticAddress;
 pub use lab::LabProfile;
 pub use load::{LoadError, Loaded, Problem, Problems, Secrets, file, text};
 pub use networks::Network;
-pub use nodes::{MAPPED_DEVICE, NodeAnswers, Reach};
+pub use nodes::{Connection, MAPPED_DEVICE, NodeAnswers};
 pub use order::{StartOrder, start_orders};
 pub use origin::{DiskFormat, Download, Machine, Origin};
 pub use packages::Packages;
@@ -190,7 +190,7 @@ impl Answers {
 
     /// Reasons to refuse these answers even though they are valid, each as a sentence for the user.
     pub fn refusals(&self) -> Vec<String> {
-        let unsafe_ssh = self.fencing.method.uses_ssh() && !self.fencing.accept_unsafe_ssh && !self.throw_away();
+        let unsafe_ssh = self.fencing.method.uses_ssh() && !self.fencing.accept_unsafe_ssh && !self.is_rehearsal();
         let why = "Fencing over ssh is refused: it cannot switch off a node that hangs or has lost its network, and then both \
                    nodes write to the same data. Set fencing.method to ipmi, sbd or agent, or accept the risk with \
                    `accept_unsafe: ssh` under `fencing`.";

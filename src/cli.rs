@@ -65,7 +65,7 @@ pub struct Cli {
     pub install: InstallArgs,
     /// Files and folders.
     #[command(flatten)]
-    pub places: GlobalOptions,
+    pub global_options: GlobalOptions,
 }
 
 /// The answers file of a command that needs one; see [`crate::command::answers_file`].
@@ -279,7 +279,7 @@ pub enum Command {
         ignore: Vec<String>,
         /// What to do
         #[command(subcommand)]
-        order: vm::Order,
+        order: vm::VmCommand,
     },
     /// Drain, resume, reboot or replace a node
     ///
@@ -350,7 +350,7 @@ pub enum Command {
         args: OperationArgs,
         /// What to recover from
         #[command(subcommand)]
-        case: recover::Case,
+        case: recover::RecoverCommand,
     },
     /// Cause failures on purpose and measure the impact
     ///
@@ -416,7 +416,7 @@ pub enum Command {
     CatchUp,
     /// On a node: adjust the node's quorum votes and its permission to fail over the peer's VMs; systemd runs this
     #[command(hide = true, subcommand)]
-    Quorum(crate::command::quorum::Order),
+    Quorum(crate::command::quorum::QuorumCommand),
     /// On a node: record the resource usage of the node and its guests
     #[command(hide = true)]
     Sample,

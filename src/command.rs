@@ -44,17 +44,17 @@ pub mod vm;
 
 use std::io::Write as _;
 
-use crate::ui::report::words::{harmless, harmless_json};
+use crate::ui::report::words::{sanitize, sanitize_json};
 
 /// Prints a command's human-readable output to stdout. Control characters are neutralised, so that text from a node
 /// can't move the cursor.
 pub fn print(text: &str) -> anyhow::Result<()> {
-    print_exactly(&harmless(text))
+    print_exactly(&sanitize(text))
 }
 
 /// Like [`print()`], for JSON.
 pub fn print_json(text: &str) -> anyhow::Result<()> {
-    print_exactly(&harmless_json(text))
+    print_exactly(&sanitize_json(text))
 }
 
 /// Like [`print()`], for a script. A script must be reproduced exactly, so control characters are neutralised only when
@@ -73,13 +73,13 @@ fn print_exactly(text: &str) -> anyhow::Result<()> {
 }
 
 /// Prints a message for the user to stderr. Write errors are ignored.
-pub fn say(text: &str) {
-    let _ = writeln!(std::io::stderr(), "{}", harmless(text));
+pub fn print_message(text: &str) {
+    let _ = writeln!(std::io::stderr(), "{}", sanitize(text));
 }
 
 /// Returns the command line as it was typed, for the user to repeat. Appends `--answers` if the answers file was found
 /// without that option.
-pub fn typed(source: &crate::run::config::Source) -> String {
+pub fn command_line(source: &crate::run::config::Source) -> String {
     let mut words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     if source.file().is_some() && !words.iter().any(|word| word == "--answers" || word.starts_with("--answers=")) {
         words.extend(source.options());

@@ -19,15 +19,15 @@ use crate::answers::fields::Field;
 use crate::command::invocation::{OperationArgs, needed};
 use crate::command::load::load_live;
 use crate::command::status::prometheus::Gauges;
+use crate::diagnosis::preflight::Finding;
+use crate::diagnosis::status::node::NodeStatus;
+use crate::diagnosis::status::problem::Problem;
+use crate::diagnosis::status::{CheckContext, ClusterStatus};
 use crate::exit;
-use crate::judge::preflight::Finding;
-use crate::judge::status::node::NodeStatus;
-use crate::judge::status::trouble::Trouble;
-use crate::judge::status::{CheckContext, ClusterStatus};
 use crate::node::named::Reads;
 use crate::node::{At, Pair};
 use crate::run::setup::{GlobalOptions, Setup};
-use crate::ui::wizard::Known;
+use crate::ui::wizard::QuestionContext;
 use crate::ui::wizard::question::Question;
 
 /// Every feature that has a hook, in the order of their sections in the answers file.
@@ -77,7 +77,7 @@ pub(crate) trait Feature {
     }
 
     /// The wizard's next question about the feature.
-    fn question(&self, _known: &Known<'_>) -> Option<Question> {
+    fn question(&self, _known: &QuestionContext<'_>) -> Option<Question> {
         None
     }
 
@@ -97,7 +97,7 @@ pub(crate) trait Feature {
     }
 
     /// Adds the feature's problems to those that `status` has found.
-    fn add_troubles(&self, _seen: CheckContext<'_>, _found: &mut Vec<Trouble>) {}
+    fn add_problems(&self, _seen: CheckContext<'_>, _found: &mut Vec<Problem>) {}
 
     /// `node` is `None` for a node that can't be reached.
     fn node_row(&self, _answers: &Answers, _node: Option<&NodeStatus>) -> Option<NodeRow> {
@@ -180,16 +180,17 @@ pub enum Command {
 
 impl Command {
     /// Runs the subcommand, and returns the exit code.
-    pub fn run(self, places: GlobalOptions) -> Result<u8> {
+    pub fn run(self, global_options: GlobalOptions) -> Result<u8> {
         match self {
             Self::User { args, command } => {
-                let setup = load_live(&needed(args.answers, &places, "user")?, places, Vec::new(), &[])?;
+                let setup =
+                    load_live(&needed(args.answers, &global_options, "user")?, global_options, Vec::new(), &[])?;
                 users::command::run(&setup, &command, args.dry_run, args.format)
             }
-            Self::Backup { args, ignore, order } => backup::cli::run(&args, &places, &ignore, order),
-            Self::Witness { args, order } => witness::cli::run(&args, places, order),
-            Self::Alerts { args, order } => alerts::cli::run(&args, places, order),
-            Self::Ups { args, order } => ups::cli::run(&args, places, order),
+            Self::Backup { args, ignore, order } => backup::cli::run(&args, &global_options, &ignore, order),
+            Self::Witness { args, order } => witness::cli::run(&args, global_options, order),
+            Self::Alerts { args, order } => alerts::cli::run(&args, global_options, order),
+            Self::Ups { args, order } => ups::cli::run(&args, global_options, order),
             Self::Copies(options) => copies::node::run(&options).map(|()| exit::DONE),
         }
     }

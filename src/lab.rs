@@ -36,8 +36,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 
 use crate::answers::load::Secrets;
-use crate::answers::{Answers, FencingMethod, LabProfile, Layout, Reach, load};
-use crate::command::{print, say};
+use crate::answers::{Answers, Connection, FencingMethod, LabProfile, Layout, load};
+use crate::command::{print, print_message};
 use crate::exit;
 use crate::node::ssh::Ssh;
 use crate::node::{At, Cmd, Pair, Transport as _};
@@ -45,17 +45,17 @@ use crate::run::cancel::Cancel;
 use crate::run::setup::{GlobalOptions, Setup};
 use crate::run::state;
 use machines::{Lab, Machine};
-use mapping::Ground;
+use mapping::LabEnvironment;
 use options::Engine;
 use program::Program;
-use proof::Stage;
+use proof::ProofContext;
 use scenario::Scenario;
 use spec::{cache_folder, spec};
 use times::Times;
 use wait::{Interrupted, Wait};
 
 /// How long a machine may stay off while the rehearsal waits for it to boot.
-const OFF_AT_MOST: Duration = Duration::from_secs(120);
+const MAX_TIME_OFF: Duration = Duration::from_secs(120);
 /// Environment variable with the folder for this run's files: the outer process creates it, the inner one uses it.
 const SCRATCH: &str = "HAPAIR_SCRATCH";
 
@@ -63,7 +63,7 @@ const SCRATCH: &str = "HAPAIR_SCRATCH";
 ///
 /// # Errors
 /// When the machines can't be created.
-pub fn run(args: &Options, places: GlobalOptions, scenario: &dyn Scenario) -> Result<u8> {
+pub fn run(args: &Options, global_options: GlobalOptions, scenario: &dyn Scenario) -> Result<u8> {
     if let Some(folder) = &args.save {
         saved::check_target(folder)?;
     }
@@ -83,14 +83,14 @@ pub fn run(args: &Options, places: GlobalOptions, scenario: &dyn Scenario) -> Re
     };
     let engine = engine(args)?;
     if engine == Engine::Uml && !uml::inside() {
-        return outside(args, &answers, &places);
+        return run_in_namespace(args, &answers, &global_options);
     }
     let (scratch, _lock) = match std::env::var_os(SCRATCH) {
         // The outer process holds the lock.
         Some(path) if uml::inside() => (PathBuf::from(path), None),
         _ => cache::run_folder(&cache_folder()?).map(|(path, lock)| (path, Some(lock)))?,
     };
-    let result = rehearse(args, scenario, engine, answers, places, &scratch);
+    let result = rehearse(args, scenario, engine, answers, global_options, &scratch);
     if !args.keep {
         let _ = cache::remove(&scratch);
     }
@@ -111,10 +111,10 @@ fn engine(args: &Options) -> Result<Engine> {
 }
 
 /// Does everything that needs the network, then runs this program again in its own namespace.
-fn outside(args: &Options, answers: &Answers, places: &GlobalOptions) -> Result<u8> {
+fn run_in_namespace(args: &Options, answers: &Answers, global_options: &GlobalOptions) -> Result<u8> {
     let (scratch, _lock) = cache::run_folder(&cache_folder()?)?;
-    let spec = spec(args, Engine::Uml, answers, places, &scratch)?;
-    uml::prepare(&spec, &|text| say(text))?;
+    let spec = spec(args, Engine::Uml, answers, global_options, &scratch)?;
+    uml::prepare(&spec, &|text| print_message(text))?;
     let words: Vec<OsString> = std::env::args_os().skip(1).collect();
     let code = uml::enter_namespace(&words, &[(SCRATCH, scratch.as_os_str())])?;
     if !args.keep {
@@ -128,29 +128,29 @@ fn rehearse(
     scenario: &dyn Scenario,
     engine: Engine,
     answers: Answers,
-    places: GlobalOptions,
+    global_options: GlobalOptions,
     scratch: &Path,
 ) -> Result<u8> {
     let began = Instant::now();
     let rest = scratch.to_owned();
     // The machines always end with this process, but their disk files have to be removed explicitly.
-    let cancel = Cancel::listen_and(move || drop(cache::remove(&rest)))?;
-    let spec = spec(args, engine, &answers, &places, scratch)?;
-    let tell = |text: &str| say(text);
+    let cancel = Cancel::listen_with_exit_hook(move || drop(cache::remove(&rest)))?;
+    let spec = spec(args, engine, &answers, &global_options, scratch)?;
+    let tell = |text: &str| print_message(text);
     let mut lab: Box<dyn Lab> = if engine == Engine::Qemu {
         Box::new(qemu::new(&spec, &qemu::Options { qemu: args.qemu.clone() }, &tell)?)
     } else {
         Box::new(uml::new(&spec, &tell)?)
     };
-    let ground = Ground {
+    let ground = LabEnvironment {
         device: lab.data_device(),
         hypervisor: lab.hypervisor(),
         bmcs: lab.bmcs(),
-        strips: lab.strips(),
+        strips: lab.power_strips(),
         sbd: lab.sbd(),
         witness: lab.witness().map(|witness| (witness.login().host, uml::WATCHDOG.to_owned())),
     };
-    let (mut answers, lines) = mapping::onto(answers, &ground);
+    let (mut answers, lines) = mapping::adapt_answers(answers, &ground);
     let mut out = format!("Rehearsal on two throw-away machines ({})\n", lab.engine());
     for line in lines {
         out.push_str(&format!("  {line}\n"));
@@ -162,16 +162,16 @@ fn rehearse(
     for machine in Machine::BOTH {
         let login = lab.login(machine);
         answers.nodes[machine.index()].ssh =
-            Reach::Ssh { user: "root".to_owned(), host: login.host, port: Some(login.port) };
+            Connection::Ssh { user: "root".to_owned(), host: login.host, port: Some(login.port) };
     }
     let login = lab.login(Machine::First);
-    let places = GlobalOptions {
+    let global_options = GlobalOptions {
         state_dir: Some(scratch.join("state")),
         identity: Some(login.key.clone()),
         ssh_config: None,
-        ..places
+        ..global_options
     };
-    let setup = Setup::new(answers, places)?;
+    let setup = Setup::new(answers, global_options)?;
     state::make(&setup.state)?;
     if let Some(folder) = &args.load {
         saved::restore_state(folder, &setup)?;
@@ -181,22 +181,25 @@ fn rehearse(
     let hapair = Program::new(scenario.program(), &setup, lab.hypervisor())?;
     let result = on_machines(args, scenario, lab.as_mut(), &setup, &hapair, &cancel, began);
     if cancel.requested() {
-        say("interrupted; stopping the machines");
-        lab.gone()?;
+        print_message("interrupted; stopping the machines");
+        lab.destroy()?;
         return Ok(exit::INTERRUPTED);
     }
     if let Err(error) = &result {
         for machine in Machine::BOTH {
             let text = std::fs::read(lab.console(machine)).unwrap_or_default();
             let console = command::last_lines(&String::from_utf8_lossy(&text), 15);
-            say(&format!("last lines of {}'s console:\n{console}", setup.answers.nodes[machine.index()].name));
+            print_message(&format!(
+                "last lines of {}'s console:\n{console}",
+                setup.answers.nodes[machine.index()].name
+            ));
         }
-        say(&format!("hapair: {error:#}"));
+        print_message(&format!("hapair: {error:#}"));
     }
     if args.keep || args.machines {
-        keep(lab.as_mut(), &setup, &hapair, scratch, &cancel)?;
+        keep_running(lab.as_mut(), &setup, &hapair, scratch, &cancel)?;
     }
-    lab.gone()?;
+    lab.destroy()?;
     match result {
         Ok(code) => Ok(code),
         Err(_) => Ok(exit::STEP_FAILED),
@@ -225,7 +228,7 @@ fn on_machines(
     let started = Instant::now();
     until_up(lab, &pair, cancel)?;
     until_witness_is_up(lab, setup, cancel)?;
-    say(&format!("both machines answer after {:.0} s", started.elapsed().as_secs_f64()));
+    print_message(&format!("both machines answer after {:.0} s", started.elapsed().as_secs_f64()));
     times.add("start of the machines", started);
 
     if args.machines {
@@ -236,9 +239,9 @@ fn on_machines(
     let before = if args.load.is_some() { None } else { Some(checked::fresh(setup)?) };
     times.add("check of the fresh machines", looked);
 
-    let stage = &mut Stage { lab, setup, pair: &pair, hapair, cancel };
+    let stage = &mut ProofContext { lab, setup, pair: &pair, hapair, cancel };
     if args.load.is_some() {
-        proof::until(stage, proof::RETURN, "the saved pair to start", |view| proof::missing(setup, view))?;
+        proof::until(stage, proof::RECOVERY_TIMEOUT, "the saved pair to start", |view| proof::missing(setup, view))?;
     }
     if let (FencingMethod::Sbd { devices, .. }, None) = (&setup.answers.fencing.method, &args.load) {
         shared_disk::prepare(stage, devices)?;
@@ -283,11 +286,11 @@ fn on_machines(
 pub fn until_up(lab: &mut dyn Lab, pair: &Pair, cancel: &Cancel) -> Result<()> {
     for (machine, at) in Machine::BOTH.into_iter().zip(At::BOTH) {
         let node = pair.at(at);
-        let mut wait = Wait::new(cancel, &node.name, lab.patience(), Duration::from_millis(500));
+        let mut wait = Wait::new(cancel, &node.name, lab.boot_timeout(), Duration::from_millis(500));
         let mut seen_on = Instant::now();
         loop {
             let answer = node.exec(&Cmd::read(["true"]));
-            // Check after the SSH attempt, which may take longer than `OFF_AT_MOST`.
+            // Check after the SSH attempt, which may take longer than `MAX_TIME_OFF`.
             if lab.is_on(machine) {
                 seen_on = Instant::now();
             }
@@ -295,10 +298,13 @@ pub fn until_up(lab: &mut dyn Lab, pair: &Pair, cancel: &Cancel) -> Result<()> {
                 Ok(output) if output.ok() => break,
                 Ok(output) => bail!("{}: `true` exited with code {}", node.name, output.code),
                 // A reset by the BMC leaves the machine off for a moment.
-                Err(_) if seen_on.elapsed() > OFF_AT_MOST => bail!("{} has stopped", node.name),
+                Err(_) if seen_on.elapsed() > MAX_TIME_OFF => bail!("{} has stopped", node.name),
                 Err(lost) => {
                     node.transport.reset();
-                    wait.again(&format!("{lost}; last line of its console: {}", console_line(lab.console(machine))))?;
+                    wait.pause_or_time_out(&format!(
+                        "{lost}; last line of its console: {}",
+                        console_line(lab.console(machine))
+                    ))?;
                 }
             }
         }
@@ -310,9 +316,9 @@ fn until_witness_is_up(lab: &dyn Lab, setup: &Setup, cancel: &Cancel) -> Result<
     let Some(target) = setup.answers.witness.as_ref().and_then(|witness| setup.target_of(&witness.ssh)) else {
         return Ok(());
     };
-    let mut wait = Wait::new(cancel, "the witness", lab.patience(), Duration::from_millis(500));
+    let mut wait = Wait::new(cancel, "the witness", lab.boot_timeout(), Duration::from_millis(500));
     while let Err(lost) = Ssh::new(target.clone()).exec(&Cmd::read(["true"])) {
-        wait.again(&lost.to_string())?;
+        wait.pause_or_time_out(&lost.to_string())?;
     }
     Ok(())
 }
@@ -332,9 +338,9 @@ pub fn write_private(path: &Path, text: &str) -> Result<()> {
     file.and_then(|mut file| file.write_all(text.as_bytes())).with_context(|| format!("writing {}", path.display()))
 }
 
-fn keep(lab: &mut dyn Lab, setup: &Setup, hapair: &Program, scratch: &Path, cancel: &Cancel) -> Result<()> {
+fn keep_running(lab: &mut dyn Lab, setup: &Setup, hapair: &Program, scratch: &Path, cancel: &Cancel) -> Result<()> {
     let mut text = String::from("\nThe machines keep running; press Ctrl-C to stop them.\n");
-    let enter = uml::entrance().map(|enter| format!("{enter} ")).unwrap_or_default();
+    let enter = uml::enter_command().map(|enter| format!("{enter} ")).unwrap_or_default();
     let nodes = Machine::BOTH.map(|machine| (setup.answers.nodes[machine.index()].name.as_str(), lab.login(machine)));
     for (name, login) in
         nodes.into_iter().chain(lab.witness().map(|witness| ("the witness, if it is on", witness.login())))

@@ -6,15 +6,15 @@ use anyhow::Context as _;
 use hapair::answers::load::Secrets;
 use hapair::cli::config::ConfigCommand;
 use hapair::cli::node::NodeRequest;
-use hapair::cli::recover::Case;
+use hapair::cli::recover::RecoverCommand;
 use hapair::cli::{self, Cli, Command, InstallArgs, RunArgs};
-use hapair::command::ask::{self, Then};
+use hapair::command::ask::{self, AfterWizard};
 use hapair::command::ignore::{may_ignore, may_ignore_live};
 use hapair::command::invocation::{OperationArgs, needed, operate};
-use hapair::command::load::{as_it_is, load, load_for, load_live, load_offline, open};
+use hapair::command::load::{load, load_as_written, load_for, load_live, load_offline, open};
 use hapair::command::operation::Options;
-use hapair::command::{self, install, say, typed};
-use hapair::drill::injector::Nobody;
+use hapair::command::{self, command_line, install, print_message};
+use hapair::drill::injector::NoInjector;
 use hapair::exit;
 use hapair::exit::WrongUsage;
 use hapair::features;
@@ -37,180 +37,205 @@ fn main() -> ExitCode {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
             let code = exit_code(&error);
-            say(format!("hapair: {error:#}").trim_end());
+            print_message(format!("hapair: {error:#}").trim_end());
             ExitCode::from(code)
         }
     }
 }
 
 fn run(cli: Cli) -> anyhow::Result<u8> {
-    let places = cli.places;
+    let global_options = cli.global_options;
     let Some(command) = cli.command else {
         let InstallArgs { answers, continue_after_reboot, run } = cli.install;
-        if answers.is_none() && places.hosts.is_empty() {
+        if answers.is_none() && global_options.hosts.is_empty() {
             if run.dry_run || continue_after_reboot || run.skip_fencing_proof.is_some() || run.format != Format::Text {
                 let why = "--dry-run, --continue-after-reboot, --skip-fencing-proof and --format json are for an install from an answers file, not for the wizard: add --answers FILE";
                 return Err(WrongUsage(why.to_owned()).into());
             }
             may_ignore(&run.ignore)?;
-            return ask::run(None, &places, &Then::Install { ignore: run.ignore });
+            return ask::run(None, &global_options, &AfterWizard::Install { ignore: run.ignore });
         }
-        return install(&needed(answers, &places, "install")?, places, run, continue_after_reboot, None);
+        return install(
+            &needed(answers, &global_options, "install")?,
+            global_options,
+            run,
+            continue_after_reboot,
+            None,
+        );
     };
-    if !places.hosts.is_empty() && matches!(command, Command::Ask { .. } | Command::Rehearse(_)) {
+    if !global_options.hosts.is_empty() && matches!(command, Command::Ask { .. } | Command::Rehearse(_)) {
         return Err(WrongUsage("--host is for a pair that is installed; leave it out".to_owned()).into());
     }
     match command {
-        Command::Ask { answers } => ask::run(answers.as_deref(), &places, &Then::Save),
+        Command::Ask { answers } => ask::run(answers.as_deref(), &global_options, &AfterWizard::Save),
         Command::Install(InstallArgs { answers, continue_after_reboot, run }) => {
-            install(&needed(answers, &places, "install")?, places, run, continue_after_reboot, None)
+            install(&needed(answers, &global_options, "install")?, global_options, run, continue_after_reboot, None)
         }
         Command::Step { id, answers, with_needs, run } => {
-            command::step::known(&Catalog::load(places.steps_dir.as_deref())?, &id)?;
-            install(&needed(answers.answers, &places, "step")?, places, run, false, Some((id, with_needs)))
+            command::step::known(&Catalog::load(global_options.steps_dir.as_deref())?, &id)?;
+            install(
+                &needed(answers.answers, &global_options, "step")?,
+                global_options,
+                run,
+                false,
+                Some((id, with_needs)),
+            )
         }
         Command::Check { answers, ignore } => {
             may_ignore(&ignore)?;
-            let mut setup = load_for(Purpose::Propose, &needed(answers.answers, &places, "check")?, places)?;
+            let mut setup =
+                load_for(Purpose::Propose, &needed(answers.answers, &global_options, "check")?, global_options)?;
             setup.ignore = ignore;
             command::check::run(&setup)
         }
         Command::Plan { answers, step, offline, format } => {
-            let source = needed(answers.answers, &places, "plan")?;
-            let setup =
-                if offline { load_offline(&source, places)? } else { load_for(Purpose::Propose, &source, places)? };
+            let source = needed(answers.answers, &global_options, "plan")?;
+            let setup = if offline {
+                load_offline(&source, global_options)?
+            } else {
+                load_for(Purpose::Propose, &source, global_options)?
+            };
             warn(&setup);
             command::plan::run(&setup, &command::plan::Options { step, offline, format })?;
             Ok(exit::DONE)
         }
         Command::Render { answers, out } => {
-            let mut setup = load_offline(&needed(answers.answers, &places, "render")?, places)?;
+            let mut setup = load_offline(&needed(answers.answers, &global_options, "render")?, global_options)?;
             setup.answers.mask_secrets();
             warn(&setup);
             let count = command::render::run(&setup, &out)?;
-            say(&format!("{count} files in {}", out.display()));
-            say(
+            print_message(&format!("{count} files in {}", out.display()));
+            print_message(
                 "They contain no working keys or passwords: `hapair install` creates the keys of the cluster and of DRBD, and passwords \
                  from the answers are left out. A file that needs one has a note in its place.",
             );
             Ok(exit::DONE)
         }
-        Command::Steps { answers: None } if places.hosts.is_empty() => {
-            print(&command::steps::list(&Catalog::load(places.steps_dir.as_deref())?))
+        Command::Steps { answers: None } if global_options.hosts.is_empty() => {
+            print(&command::steps::list(&Catalog::load(global_options.steps_dir.as_deref())?))
         }
-        Command::Steps { answers } => {
-            print(&command::steps::text(&command::steps::states(&load(&needed(answers, &places, "steps")?, places)?)?))
-        }
+        Command::Steps { answers } => print(&command::steps::text(&command::steps::states(&load(
+            &needed(answers, &global_options, "steps")?,
+            global_options,
+        )?)?)),
         Command::Explain { id, answers } => {
-            let setup = if answers.is_none() && places.hosts.is_empty() {
-                Setup::new(lab::mapping::tutorial(), places)?
+            let setup = if answers.is_none() && global_options.hosts.is_empty() {
+                Setup::new(lab::mapping::tutorial(), global_options)?
             } else {
-                load_offline(&needed(answers, &places, "explain")?, places)?
+                load_offline(&needed(answers, &global_options, "explain")?, global_options)?
             };
             print(&command::explain::page(setup, &id)?)
         }
         Command::Status { answers, format, watch, health } => {
-            let setup = load(&needed(answers.answers, &places, "status")?, places)?;
+            let setup = load(&needed(answers.answers, &global_options, "status")?, global_options)?;
             let watch = watch.map(std::time::Duration::from_secs);
             let options = command::status::Options { format, watch, health_only: health };
             command::status::run(&setup, options)
         }
         Command::Events { vm, answers, days, format } => {
-            let setup = load_live(&needed(answers.answers, &places, "events")?, places, Vec::new(), &[])?;
+            let setup =
+                load_live(&needed(answers.answers, &global_options, "events")?, global_options, Vec::new(), &[])?;
             command::events::run(&setup, vm.as_deref(), days, format).map(|()| exit::DONE)
         }
         Command::Report { answers, out, days } => {
-            let setup = load_live(&needed(answers.answers, &places, "report")?, places, Vec::new(), &[])?;
+            let setup =
+                load_live(&needed(answers.answers, &global_options, "report")?, global_options, Vec::new(), &[])?;
             command::report::run(&setup, out, days).map(|()| exit::DONE)
         }
-        Command::Web { answers, options } => {
-            hapair::web::run(&needed(answers.answers, &places, "web")?, places, options, &cli::command())
+        Command::Web { answers, options } => hapair::web::run(
+            &needed(answers.answers, &global_options, "web")?,
+            global_options,
+            options,
+            &cli::command(),
+        ),
+        Command::WebService(part) => {
+            hapair::web::service::run(&part, global_options, &cli::command()).map(|()| exit::DONE)
         }
-        Command::WebService(part) => hapair::web::service::run(&part, places, &cli::command()).map(|()| exit::DONE),
-        Command::Config { args, order } => config(&args, places, order),
-        Command::Vm { args, ignore, order } => vm(&args, places, ignore, order),
+        Command::Config { args, order } => config(&args, global_options, order),
+        Command::Vm { args, ignore, order } => vm(&args, global_options, ignore, order),
         Command::Node { args, ignore, order } => {
-            let source = needed(args.answers.clone(), &places, "node")?;
+            let source = needed(args.answers.clone(), &global_options, "node")?;
             match order.request() {
                 (node, NodeRequest::Planned(request)) => {
-                    let setup = load_live(&source, places, ignore, command::node::CHECKS)?;
+                    let setup = load_live(&source, global_options, ignore, command::node::CHECKS)?;
                     operate(&source, &args, None, |how| command::node::run(&setup, &node, request, how))
                 }
                 (node, NodeRequest::Replace(new)) => {
                     may_ignore(&ignore)?;
-                    let setup = Setup { ignore, ..load(&source, places)? };
+                    let setup = Setup { ignore, ..load(&source, global_options)? };
                     operate(&source, &args, None, |how| command::replace::run(&setup, &node, &new, how))
                 }
             }
         }
         Command::Update { release, args, ignore, confirm } => {
-            let source = needed(args.answers.clone(), &places, "update")?;
+            let source = needed(args.answers.clone(), &global_options, "update")?;
             let Some(id) = release else {
-                let setup = load_live(&source, places, ignore, command::update::CHECKS)?;
+                let setup = load_live(&source, global_options, ignore, command::update::CHECKS)?;
                 return operate(&source, &args, confirm, |how| command::update::run(&setup, how));
             };
             may_ignore_live(&ignore, command::update::CHECKS)?;
-            let setup = Setup { ignore, ..load(&source, places)? };
+            let setup = Setup { ignore, ..load(&source, global_options)? };
             operate(&source, &args, confirm, |how| command::update::release::run(setup, &id, how))
         }
         Command::Pool { args, order: cli::pool::PoolCommand::Grow { devices, erase } } => {
-            let source = needed(args.answers.clone(), &places, "pool")?;
-            let setup = load_live(&source, places, Vec::new(), &[])?;
+            let source = needed(args.answers.clone(), &global_options, "pool")?;
+            let setup = load_live(&source, global_options, Vec::new(), &[])?;
             operate(&source, &args, None, |how| command::pool::grow(&setup, &devices, &erase, how))
         }
         Command::Shutdown { args, confirm } => {
-            let source = needed(args.answers.clone(), &places, "shutdown")?;
-            let setup = load_live(&source, places, Vec::new(), &[])?;
+            let source = needed(args.answers.clone(), &global_options, "shutdown")?;
+            let setup = load_live(&source, global_options, Vec::new(), &[])?;
             operate(&source, &args, confirm, |how| command::power::shutdown(&setup, how))
         }
         Command::Startup { args } => {
-            let source = needed(args.answers.clone(), &places, "startup")?;
-            let setup = open(&source, places, Secrets::Resolve, Purpose::Follow)?;
+            let source = needed(args.answers.clone(), &global_options, "startup")?;
+            let setup = open(&source, global_options, Secrets::Resolve, Purpose::Follow)?;
             operate(&source, &args, None, |how| command::power::startup(&setup, how))
         }
         Command::Recover { args, case } => {
-            let source = needed(args.answers.clone(), &places, "recover")?;
-            let setup = load_live(&source, places, Vec::new(), &[])?;
+            let source = needed(args.answers.clone(), &global_options, "recover")?;
+            let setup = load_live(&source, global_options, Vec::new(), &[])?;
             let (request, confirm) = match case {
-                Case::Retry { resource } => {
+                RecoverCommand::Retry { resource } => {
                     return operate(&source, &args, None, |how| command::recover::retry::run(&setup, &resource, how));
                 }
-                Case::Copies { vm, keep, confirm } => {
+                RecoverCommand::Copies { vm, keep, confirm } => {
                     let run = |how: &Options<'_>| features::copies::command::run(&setup, vm.as_deref(), &keep, how);
                     return operate(&source, &args, confirm, run);
                 }
-                Case::Repair(case) => case.request(),
+                RecoverCommand::Repair(case) => case.request(),
             };
             operate(&source, &args, confirm, |how| command::recover::run(&setup, &request, how))
         }
         Command::Drill { args, only, report, confirm } => {
-            let source = needed(args.answers.clone(), &places, "drill")?;
-            let setup = load(&source, places)?;
+            let source = needed(args.answers.clone(), &global_options, "drill")?;
+            let setup = load(&source, global_options)?;
             operate(&source, &args, confirm, |how| {
-                let hand = &std::cell::RefCell::new(Nobody);
+                let hand = &std::cell::RefCell::new(NoInjector);
                 let options = command::drill::Options { only: &only, report, run: how.clone(), ground: None, hand };
                 command::drill::run(&setup, &options)
             })
         }
         Command::Undo { args, until, confirm } => {
-            let source = needed(args.answers.clone(), &places, "undo")?;
-            let setup = load(&source, places)?;
+            let source = needed(args.answers.clone(), &global_options, "undo")?;
+            let setup = load(&source, global_options)?;
             operate(&source, &args, confirm, |how| command::undo::run(&setup, until.as_deref(), how))
         }
-        Command::Feature(command) => command.run(places),
-        Command::Rehearse(args) => lab::run(&args, places, &args),
+        Command::Feature(command) => command.run(global_options),
+        Command::Rehearse(args) => lab::run(&args, global_options, &args),
         Command::Schema => print(&format!("{:#}\n", hapair::answers::schema::schema())),
         Command::Build => print(&format!("{}\n", hapair::plan::action::own_program::BUILD)),
         Command::CrashCheck => {
-            command::crash_check::run(|| load_live(&Source::ThisNode, places, Vec::new(), &[])).map(|()| exit::DONE)
+            command::crash_check::run(|| load_live(&Source::ThisNode, global_options, Vec::new(), &[]))
+                .map(|()| exit::DONE)
         }
         Command::ScheduledSnapshots { take } => {
-            let load = || load_live(&Source::ThisNode, places, Vec::new(), &[]);
-            command::vm::scheduled::run(take, load, &Options::new(&Cancel::listen()?, typed(&Source::ThisNode)))
+            let load = || load_live(&Source::ThisNode, global_options, Vec::new(), &[]);
+            command::vm::scheduled::run(take, load, &Options::new(&Cancel::listen()?, command_line(&Source::ThisNode)))
         }
         Command::CatchUp if !command::alone::is_peer_back() => Ok(exit::DONE),
         Command::CatchUp => {
-            let (setup, cancel) = (load(&Source::ThisNode, places)?, Cancel::listen()?);
+            let (setup, cancel) = (load(&Source::ThisNode, global_options)?, Cancel::listen()?);
             let whole = install::Run::whole("catch-up", Options::new(&cancel, setup.command("install")));
             install::run(&setup, &install::Run { extent: install::Extent::CatchUp, ..whole })
         }
@@ -225,42 +250,54 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
     }
 }
 
-fn config(args: &OperationArgs, places: GlobalOptions, order: ConfigCommand) -> anyhow::Result<u8> {
+fn config(args: &OperationArgs, global_options: GlobalOptions, order: ConfigCommand) -> anyhow::Result<u8> {
     use command::config;
-    let is_named = args.answers.is_some() || !places.hosts.is_empty();
-    let source = match (command::answers_file::find(args.answers.clone(), &places.hosts, "config", |_| ()), &order) {
-        // An existing export file that is being updated also provides the addresses of its pair.
-        (found, ConfigCommand::Export { file })
-            if !is_named && !matches!(found, Ok(Source::ThisNode)) && file.metadata().is_ok_and(|it| it.len() > 0) =>
-        {
-            Source::File(file.clone())
-        }
-        _ => needed(args.answers.clone(), &places, "config")?,
-    };
+    let is_named = args.answers.is_some() || !global_options.hosts.is_empty();
+    let source =
+        match (command::answers_file::find(args.answers.clone(), &global_options.hosts, "config", |_| ()), &order) {
+            // An existing export file that is being updated also provides the addresses of its pair.
+            (found, ConfigCommand::Export { file })
+                if !is_named
+                    && !matches!(found, Ok(Source::ThisNode))
+                    && file.metadata().is_ok_and(|it| it.len() > 0) =>
+            {
+                Source::File(file.clone())
+            }
+            _ => needed(args.answers.clone(), &global_options, "config")?,
+        };
     match order {
         ConfigCommand::Show { revision, secrets } => {
-            config::show(&as_it_is(&source, places)?, revision, secrets, args.format)
+            config::show(&load_as_written(&source, global_options)?, revision, secrets, args.format)
         }
-        ConfigCommand::ForgetSecrets => config::forget_secrets(&as_it_is(&source, places)?, args.dry_run),
+        ConfigCommand::ForgetSecrets => {
+            config::forget_secrets(&load_as_written(&source, global_options)?, args.dry_run)
+        }
         ConfigCommand::RotateKeys => {
-            let setup = load(&source, places)?;
+            let setup = load(&source, global_options)?;
             operate(&source, args, None, |how| command::rotate_keys::run(&setup, how))
         }
-        ConfigCommand::History => config::history(&as_it_is(&source, places)?, args.format),
-        ConfigCommand::Export { file } => config::export(&as_it_is(&source, places)?, &file, args.dry_run),
+        ConfigCommand::History => config::history(&load_as_written(&source, global_options)?, args.format),
+        ConfigCommand::Export { file } => {
+            config::export(&load_as_written(&source, global_options)?, &file, args.dry_run)
+        }
         ConfigCommand::Edit { ignore, confirm } => {
             may_ignore(&ignore)?;
-            let setup = Setup { ignore, ..open(&source, places, Secrets::Resolve, Purpose::Follow)? };
+            let setup = Setup { ignore, ..open(&source, global_options, Secrets::Resolve, Purpose::Follow)? };
             operate(&source, args, confirm, |how| config::edit(&setup, how))
         }
     }
 }
 
-fn vm(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: cli::vm::Order) -> anyhow::Result<u8> {
-    let source = needed(args.answers.clone(), &places, "vm")?;
+fn vm(
+    args: &OperationArgs,
+    global_options: GlobalOptions,
+    ignore: Vec<String>,
+    order: cli::vm::VmCommand,
+) -> anyhow::Result<u8> {
+    let source = needed(args.answers.clone(), &global_options, "vm")?;
     let whole = || {
         may_ignore(&ignore)?;
-        anyhow::Ok(Setup { ignore: ignore.clone(), ..load(&source, places.clone())? })
+        anyhow::Ok(Setup { ignore: ignore.clone(), ..load(&source, global_options.clone())? })
     };
     let on_vm = |setup: &Setup, vm: &str, confirm: Option<String>, run: &dyn Fn(&Options<'_>) -> anyhow::Result<u8>| {
         command::consent::check_for_vm(confirm.as_deref(), vm, &setup.answers.cluster)?;
@@ -271,34 +308,34 @@ fn vm(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: c
         on_vm(&setup, &vm, confirm, &|how| command::vm::devices::run(&setup, &vm, &edit, how))
     };
     match order {
-        cli::vm::Order::Disk(order) => return edit_device(order.into()),
-        cli::vm::Order::Nic(order) => return edit_device(order.into()),
-        cli::vm::Order::Import { request, confirm } => {
+        cli::vm::VmCommand::Disk(order) => return edit_device(order.into()),
+        cli::vm::VmCommand::Nic(order) => return edit_device(order.into()),
+        cli::vm::VmCommand::Import { request, confirm } => {
             let setup = whole()?;
             return operate(&source, args, confirm, |how| features::import::command::run(&setup, &request, how));
         }
-        cli::vm::Order::Clone(request) => {
+        cli::vm::VmCommand::Clone(request) => {
             let setup = whole()?;
             return operate(&source, args, None, |how| command::vm::clone::run(&setup, &request, how));
         }
         _ => {}
     }
-    if let Some((vm, edit, confirm)) = order.described()? {
+    if let Some((vm, edit, confirm)) = order.answers_edit()? {
         let setup = whole()?;
         return on_vm(&setup, &vm, confirm, &|how| command::vm::described::run(&setup, &vm, &edit, how));
     }
     let checks = [hapair::plan::vm::POOL_RESERVE];
-    if matches!(order, cli::vm::Order::List) {
+    if matches!(order, cli::vm::VmCommand::List) {
         // `vm list` gets the VMs from the cluster, in a single round trip.
         may_ignore_live(&ignore, &checks)?;
-        let places = GlobalOptions { read_ahead: command::vm::list::reads(None), ..places };
-        return command::vm::list::run(&as_it_is(&source, places)?, args.format).map(|()| exit::DONE);
+        let global_options = GlobalOptions { read_ahead: command::vm::list::reads(None), ..global_options };
+        return command::vm::list::run(&load_as_written(&source, global_options)?, args.format).map(|()| exit::DONE);
     }
-    let setup = load_live(&source, places, ignore, &checks)?;
-    if let cli::vm::Order::Show { name } = &order {
+    let setup = load_live(&source, global_options, ignore, &checks)?;
+    if let cli::vm::VmCommand::Show { name } = &order {
         return command::vm::show::run(&setup, name, args.format).map(|()| exit::DONE);
     }
-    if let cli::vm::Order::Console { name, vnc, port } = &order {
+    if let cli::vm::VmCommand::Console { name, vnc, port } = &order {
         if args.dry_run || args.format != Format::Text {
             return Err(WrongUsage("a console has neither --dry-run nor --format".to_owned()).into());
         }
@@ -321,14 +358,14 @@ fn print(text: &str) -> anyhow::Result<u8> {
 /// Runs the whole install or a single step, which may run the steps that it needs first.
 fn install(
     source: &Source,
-    places: GlobalOptions,
+    global_options: GlobalOptions,
     args: RunArgs,
     continue_after_reboot: bool,
     step: Option<(String, bool)>,
 ) -> anyhow::Result<u8> {
     may_ignore(&args.ignore)?;
     // Don't contact a node until the command line has been validated.
-    let mut setup = Setup::open(source, places, Secrets::Resolve, Purpose::Deferred)?;
+    let mut setup = Setup::open(source, global_options, Secrets::Resolve, Purpose::Deferred)?;
     if let Some(name) = &args.skip_fencing_proof {
         setup.skip_fencing_proof(name)?;
         if !args.dry_run && !command::consent::without_proof(&setup.answers.cluster)? {
@@ -346,7 +383,7 @@ fn install(
     command::root_key::install(&setup, args.dry_run)?;
     let mut setup = Setup { ignore: args.ignore, ..setup.compared(Purpose::Propose)? };
     setup.answers.fencing.skip_proof = args.skip_fencing_proof.is_some();
-    setup.config()?.notes.iter().for_each(|note| say(note));
+    setup.config()?.notes.iter().for_each(|note| print_message(note));
     let (step, with_needs) = step.unzip();
     let run = install::Run {
         extent: if step.is_none() { install::Extent::PairOrAlone } else { install::Extent::Pair },
@@ -360,7 +397,7 @@ fn install(
             dry_run: args.dry_run,
             confirm: args.confirm,
             format: args.format,
-            ..Options::new(&cancel, typed(source))
+            ..Options::new(&cancel, command_line(source))
         },
     };
     install::run_with_images(setup, &run)
@@ -369,6 +406,6 @@ fn install(
 /// Prints the warnings about the answers file, for commands that show no notes.
 fn warn(setup: &Setup) {
     for warning in &setup.warnings {
-        say(&format!("warning: {warning}"));
+        print_message(&format!("warning: {warning}"));
     }
 }

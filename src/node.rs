@@ -146,7 +146,7 @@ impl Cmd {
 
     /// Truncates the command's standard output to `bytes`, for output whose length an untrusted party controls.
     #[must_use]
-    pub fn cut_after(mut self, bytes: usize) -> Self {
+    pub fn limit_output(mut self, bytes: usize) -> Self {
         let script = format!(
             r#"exec 4>&1; exit $({{ {{ "$@" 5>&-; echo $? >&5; }} | {{ head -c {bytes} >&4; cat >/dev/null; }}; }} 5>&1)"#
         );
@@ -162,12 +162,12 @@ impl Cmd {
     }
 
     /// Refuses a command that no machine can run: one without a program, or with a NUL byte in an argument.
-    pub fn is_runnable(&self) -> Result<(), Lost> {
+    pub fn is_runnable(&self) -> Result<(), TransportError> {
         if self.argv.first().is_none_or(String::is_empty) {
-            return Err(Lost::Refused("a command without a program".to_owned()));
+            return Err(TransportError::Refused("a command without a program".to_owned()));
         }
         if self.argv.iter().any(|arg| arg.contains('\0')) {
-            return Err(Lost::Refused(format!("an argument with a NUL byte: {}", self.shown())));
+            return Err(TransportError::Refused(format!("an argument with a NUL byte: {}", self.shown())));
         }
         Ok(())
     }
@@ -207,7 +207,7 @@ impl fmt::Debug for Cmd {
 /// The result of a command. A non-zero exit code is an answer, not an error.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Output {
-    /// Exit code; [`Output::LATE`] after a timeout, 127 when there is no such program.
+    /// Exit code; [`Output::TIMED_OUT`] after a timeout, 127 when there is no such program.
     pub code: i32,
     /// Standard output.
     pub stdout: Vec<u8>,
@@ -217,7 +217,7 @@ pub struct Output {
 
 impl Output {
     /// Exit code of a command that timed out, the same as that of `timeout`(1).
-    pub const LATE: i32 = 124;
+    pub const TIMED_OUT: i32 = 124;
 
     /// Exit code 0.
     pub fn ok(&self) -> bool {
@@ -242,7 +242,7 @@ impl Output {
 
 /// Why the result of a command is unknown: it may or may not have run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Lost {
+pub enum TransportError {
     /// No connection could be made.
     Unreachable(String),
     /// The host key is unknown, or differs from the known one.
@@ -259,7 +259,7 @@ pub enum Lost {
     Refused(String),
 }
 
-impl Lost {
+impl TransportError {
     /// Whether work that needs only one node may continue without this node. A machine with an unknown host key, such
     /// as a replacement that is not set up yet, is not the node and gets no commands. A refused login is a setup error,
     /// and must not go unnoticed.
@@ -268,21 +268,21 @@ impl Lost {
     }
 }
 
-impl fmt::Display for Lost {
+impl fmt::Display for TransportError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Lost::Unreachable(why) => write!(f, "cannot be reached: {why}"),
-            Lost::HostKey(why) => write!(f, "has a host key that is not accepted: {why}"),
-            Lost::Auth(why) => write!(f, "refuses the login: {why}"),
-            Lost::Sudo(why) => write!(f, "does not grant root access: {why}"),
-            Lost::Shell(why) => write!(f, "has a login shell that hapair can't use: {why}"),
-            Lost::Dropped(why) => write!(f, "lost the connection: {why}"),
-            Lost::Refused(why) => write!(f, "was not sent a command that this run may not give: {why}"),
+            TransportError::Unreachable(why) => write!(f, "cannot be reached: {why}"),
+            TransportError::HostKey(why) => write!(f, "has a host key that is not accepted: {why}"),
+            TransportError::Auth(why) => write!(f, "refuses the login: {why}"),
+            TransportError::Sudo(why) => write!(f, "does not grant root access: {why}"),
+            TransportError::Shell(why) => write!(f, "has a login shell that hapair can't use: {why}"),
+            TransportError::Dropped(why) => write!(f, "lost the connection: {why}"),
+            TransportError::Refused(why) => write!(f, "was not sent a command that this run may not give: {why}"),
         }
     }
 }
 
-impl std::error::Error for Lost {}
+impl std::error::Error for TransportError {}
 
 /// Receives a line; returns false to stop.
 pub type Line<'a> = dyn FnMut(&str) -> bool + Send + 'a;
@@ -292,14 +292,14 @@ pub trait Transport: Send + Sync {
     /// Runs a command and waits for it to end.
     ///
     /// # Errors
-    /// [`Lost`] if it is unknown whether the command ran. A non-zero exit code is not an error.
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost>;
+    /// [`TransportError`] if it is unknown whether the command ran. A non-zero exit code is not an error.
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError>;
 
     /// Runs many reads, in one round trip if the transport can; the outputs are in the order of the reads.
     ///
     /// # Errors
-    /// As [`Transport::exec`]; [`Lost::Refused`] if a command is not marked as a read.
-    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+    /// As [`Transport::exec`]; [`TransportError::Refused`] if a command is not marked as a read.
+    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
         batch::exec(self, reads)
     }
 
@@ -307,8 +307,8 @@ pub trait Transport: Send + Sync {
     /// false, the command ends, or nothing arrives for as long as `silence`.
     ///
     /// # Errors
-    /// As [`Transport::exec`]; [`Lost::Dropped`] after the silence.
-    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), Lost> {
+    /// As [`Transport::exec`]; [`TransportError::Dropped`] after the silence.
+    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), TransportError> {
         let output = self.exec(&cmd.clone().timeout(silence))?;
         let text = output.text();
         let _ = text.lines().take_while(|text| line(text)).count();
@@ -336,25 +336,25 @@ pub trait Transport: Send + Sync {
 }
 
 /// Opens a connection when it is first needed.
-pub type Connect = Box<dyn Fn() -> Result<Arc<dyn Transport>, Lost> + Send + Sync>;
+pub type Connect = Box<dyn Fn() -> Result<Arc<dyn Transport>, TransportError> + Send + Sync>;
 
 /// A machine that may only be read.
 pub struct ReadOnly<T>(pub T);
 
 impl<T: Transport> Transport for ReadOnly<T> {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         match cmd.effect {
             Effect::Read => self.0.exec(cmd),
-            Effect::Write => Err(Lost::Refused(cmd.shown())),
+            Effect::Write => Err(TransportError::Refused(cmd.shown())),
         }
     }
 
-    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
         batch::only_reads(reads)?;
         self.0.exec_all(reads)
     }
 
-    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), Lost> {
+    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), TransportError> {
         batch::only_reads(std::slice::from_ref(cmd))?;
         self.0.follow(cmd, silence, line)
     }
@@ -373,15 +373,15 @@ impl<T: Transport> Transport for ReadOnly<T> {
 }
 
 impl<T: Transport + ?Sized> Transport for Arc<T> {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         T::exec(self, cmd)
     }
 
-    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
         T::exec_all(self, reads)
     }
 
-    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), Lost> {
+    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), TransportError> {
         T::follow(self, cmd, silence, line)
     }
 
@@ -403,8 +403,8 @@ impl<T: Transport + ?Sized> Transport for Arc<T> {
 }
 
 /// A machine that can't be reached, with the reason. For work that continues with the other node alone.
-impl Transport for Lost {
-    fn exec(&self, _cmd: &Cmd) -> Result<Output, Lost> {
+impl Transport for TransportError {
+    fn exec(&self, _cmd: &Cmd) -> Result<Output, TransportError> {
         Err(self.clone())
     }
 }
@@ -425,12 +425,12 @@ impl fmt::Debug for Node {
 
 impl Node {
     /// Runs a command; see [`Transport::exec`].
-    pub fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    pub fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         self.transport.exec(cmd)
     }
 
     /// Runs many reads in one round trip; the outputs are in the order of the reads.
-    pub fn read_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+    pub fn read_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
         self.transport.exec_all(reads)
     }
 }
@@ -461,16 +461,16 @@ impl Pair {
     }
 
     /// Like [`Pair::read_both`], with one read for each node.
-    pub fn read_one(&self, reads: [&Cmd; 2]) -> Result<[Output; 2], (At, Lost)> {
+    pub fn read_one(&self, reads: [&Cmd; 2]) -> Result<[Output; 2], (At, TransportError)> {
         let outputs = self.read_both(reads.map(std::slice::from_ref))?;
-        Ok(outputs.map(|mut outputs| outputs.pop().unwrap_or_else(|| Output::NOT_ASKED.clone())))
+        Ok(outputs.map(|mut outputs| outputs.pop().unwrap_or_else(|| Output::NOT_RUN.clone())))
     }
 
     /// Runs reads on both nodes in parallel, one round trip each; the outputs are in the order of the reads.
     ///
     /// # Errors
     /// The first node that could not be reached.
-    pub fn read_both(&self, reads: [&[Cmd]; 2]) -> Result<[Vec<Output>; 2], (At, Lost)> {
+    pub fn read_both(&self, reads: [&[Cmd]; 2]) -> Result<[Vec<Output>; 2], (At, TransportError)> {
         if let Some(at) = self.absent().map(At::peer) {
             return absent::read_for_both(self.at(at), at, reads).map_err(|lost| (at, lost));
         }

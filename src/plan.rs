@@ -26,10 +26,10 @@ use crate::plan::action::{
     entry::{Entry, Loop},
 };
 use crate::plan::action::{RenderedFile, Scope};
-use crate::plan::step::when::{Choices, holds};
+use crate::plan::step::when::{Choices, is_met};
 use crate::plan::step::{Catalog, Step};
 use crate::plan::template::{Templates, Variables};
-use crate::plan::variables::Source;
+use crate::plan::variables::VariableSource;
 
 const ONLY_WITH: &str = "only with";
 
@@ -98,7 +98,7 @@ impl Plan {
     ///
     /// # Errors
     /// When a template or a step uses an undefined variable; the error names the step and the action.
-    pub fn build(catalog: &Catalog, templates: &Templates, source: &Source<'_>) -> Result<Self> {
+    pub fn build(catalog: &Catalog, templates: &Templates, source: &VariableSource<'_>) -> Result<Self> {
         let [first, second] = At::BOTH.map(|at| source.at(at));
         let mut hash = Sha256::new();
         hash.update(serde_json::to_vec(&first).context("hashing the plan")?);
@@ -106,7 +106,7 @@ impl Plan {
             hash.update(name);
             hash.update(text);
         }
-        let pair = Given {
+        let pair = RenderContext {
             vm: None,
             choices: source.choices(None),
             variables: [Variables::new(&first)?, Variables::new(&second)?],
@@ -115,12 +115,12 @@ impl Plan {
         let vms = vms
             .map(|(vm, values)| pair.of_vm(values, source.choices(Some(vm)), templates))
             .collect::<Result<Vec<_>>>()?;
-        let volumes: Vec<Given> = vms.iter().flat_map(Given::volumes).collect();
-        let cds = vms.iter().flat_map(Given::cds).collect();
+        let volumes: Vec<RenderContext> = vms.iter().flat_map(RenderContext::volumes).collect();
+        let cds = vms.iter().flat_map(RenderContext::cds).collect();
         let networks = pair.for_each("network", [&first["networks"], &second["networks"]]);
         let interfaces = pair.for_each("interface", [&first["interfaces"], &second["interfaces"]]);
         let bonds = pair.for_each("bond", [&first["bonds"], &second["bonds"]]);
-        let all = All { pair, vms, volumes, cds, bonds, networks, interfaces };
+        let all = RenderContexts { pair, vms, volumes, cds, bonds, networks, interfaces };
         let steps = catalog
             .steps
             .iter()
@@ -130,7 +130,7 @@ impl Plan {
                     Some(_) => catalog.rejoin_actions(step, choices),
                     None => step.actions.iter().collect(),
                 };
-                let skipped = (!holds(&step.when, choices)).then(|| reason(step, choices)).or_else(|| {
+                let skipped = (!is_met(&step.when, choices)).then(|| skip_reason(step, choices)).or_else(|| {
                     let later = step.actions.first().filter(|_| entries.is_empty())?.on_rejoin.as_ref()?;
                     Some(format!("done in the step {later}, because a node is being replaced"))
                 });
@@ -223,7 +223,7 @@ impl Plan {
     }
 }
 
-fn reason(step: &Step, choices: &Choices) -> String {
+fn skip_reason(step: &Step, choices: &Choices) -> String {
     if choices.get("hypervisor").is_some_and(|kind| kind == "stand-in") && step.when.contains_key("hypervisor") {
         return "not rehearsed by this engine: it has no hypervisor".to_owned();
     }
@@ -242,31 +242,31 @@ fn reason(step: &Step, choices: &Choices) -> String {
 }
 
 /// The render contexts of a plan: one for the pair, and one for each item that an action can be repeated for.
-struct All {
-    pair: Given,
-    vms: Vec<Given>,
-    volumes: Vec<Given>,
-    cds: Vec<Given>,
-    bonds: Vec<Given>,
-    networks: Vec<Given>,
-    interfaces: Vec<Given>,
+struct RenderContexts {
+    pair: RenderContext,
+    vms: Vec<RenderContext>,
+    volumes: Vec<RenderContext>,
+    cds: Vec<RenderContext>,
+    bonds: Vec<RenderContext>,
+    networks: Vec<RenderContext>,
+    interfaces: Vec<RenderContext>,
 }
 
 /// The variables and choices that an action is rendered with.
-struct Given {
+struct RenderContext {
     vm: Option<Value>,
     choices: Choices,
     /// The variables as seen from each node.
     variables: [Variables; 2],
 }
 
-impl Given {
+impl RenderContext {
     /// Derives the context for one VM. The values common to all VMs are built only once, because there may be hundreds
     /// of VMs.
     fn of_vm(&self, mut values: Value, choices: Choices, templates: &Templates) -> Result<Self> {
         if let Some(template) = values.get("definition").and_then(Value::as_str) {
             // The cluster identifies the file that the VM is started from by its checksum.
-            let text = templates.fill(template, &self.variables[0].with("vm", &values))?;
+            let text = templates.render_with(template, &self.variables[0].with("vm", &values))?;
             let checksum: String = Sha256::digest(text).iter().map(|byte| format!("{byte:02x}")).collect();
             values["checksum"] = Value::String(checksum);
         }
@@ -313,7 +313,7 @@ impl Given {
     }
 }
 
-fn actions(entries: &[&Entry], templates: &Templates, all: &All) -> Result<Vec<PlannedAction>> {
+fn actions(entries: &[&Entry], templates: &Templates, all: &RenderContexts) -> Result<Vec<PlannedAction>> {
     let mut planned = Vec::new();
     for entry in entries {
         let each = match entry.each {
@@ -325,7 +325,7 @@ fn actions(entries: &[&Entry], templates: &Templates, all: &All) -> Result<Vec<P
             Some(Loop::Interfaces) => &all.interfaces,
             None => std::slice::from_ref(&all.pair),
         };
-        for given in each.iter().filter(|given| holds(&entry.when, &given.choices)) {
+        for given in each.iter().filter(|given| is_met(&entry.when, &given.choices)) {
             let number = planned.len() + 1;
             let action = planned_action(entry, number, templates, given);
             planned.push(action.with_context(|| format!("action {number}"))?);
@@ -334,7 +334,7 @@ fn actions(entries: &[&Entry], templates: &Templates, all: &All) -> Result<Vec<P
     Ok(planned)
 }
 
-fn planned_action(entry: &Entry, number: usize, templates: &Templates, given: &Given) -> Result<PlannedAction> {
+fn planned_action(entry: &Entry, number: usize, templates: &Templates, given: &RenderContext) -> Result<PlannedAction> {
     let first = render(entry, templates, &given.variables[0])?;
     let second = match first.scope() {
         Scope::Node => Some(render(entry, templates, &given.variables[1])?),
@@ -346,21 +346,21 @@ fn planned_action(entry: &Entry, number: usize, templates: &Templates, given: &G
 /// Renders every string of an action. If the action names a template, the rendered template becomes its `content`.
 fn render(entry: &Entry, templates: &Templates, variables: &Variables) -> Result<Action> {
     entry.filled(&mut |value| {
-        strings(value, &mut |text| templates.text(text, variables))?;
+        render_strings(value, &mut |text| templates.text(text, variables))?;
         if let Some(fields) = value.as_object_mut()
             && let Some(name) = fields.get("template").and_then(Value::as_str).map(str::to_owned)
         {
-            fields.insert("content".to_owned(), Value::String(templates.fill(&name, variables)?));
+            fields.insert("content".to_owned(), Value::String(templates.render_with(&name, variables)?));
         }
         Ok(())
     })
 }
 
-fn strings(value: &mut Value, render: &mut dyn FnMut(&str) -> Result<String>) -> Result<()> {
+fn render_strings(value: &mut Value, render: &mut dyn FnMut(&str) -> Result<String>) -> Result<()> {
     match value {
         Value::String(text) => *text = render(text)?,
-        Value::Array(values) => values.iter_mut().try_for_each(|value| strings(value, render))?,
-        Value::Object(fields) => fields.values_mut().try_for_each(|value| strings(value, render))?,
+        Value::Array(values) => values.iter_mut().try_for_each(|value| render_strings(value, render))?,
+        Value::Object(fields) => fields.values_mut().try_for_each(|value| render_strings(value, render))?,
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
     Ok(())

@@ -9,7 +9,7 @@ use rustix::termios::{OptionalActions, Termios, tcsetattr};
 
 /// The original modes, and a descriptor of the terminal itself, because stdin is a different terminal while the wizard
 /// prompts.
-static BEFORE: OnceLock<(Termios, Option<OwnedFd>)> = OnceLock::new();
+static ORIGINAL_MODES: OnceLock<(Termios, Option<OwnedFd>)> = OnceLock::new();
 
 /// Whether stderr is a terminal that supports cursor movement. False if `TERM` is `dumb` or not set.
 pub fn can_draw() -> bool {
@@ -24,18 +24,18 @@ pub fn size() -> (usize, usize) {
 }
 
 /// Returns the terminal's original modes. The first call saves `now` as the original modes.
-pub fn before(now: Termios) -> &'static Termios {
-    &BEFORE.get_or_init(|| (now, io::stdin().as_fd().try_clone_to_owned().ok())).0
+pub fn original_modes_or_save(now: Termios) -> &'static Termios {
+    &ORIGINAL_MODES.get_or_init(|| (now, io::stdin().as_fd().try_clone_to_owned().ok())).0
 }
 
 /// The original modes, if any were saved.
-pub fn known() -> Option<&'static Termios> {
-    BEFORE.get().map(|(modes, _)| modes)
+pub fn saved_modes() -> Option<&'static Termios> {
+    ORIGINAL_MODES.get().map(|(modes, _)| modes)
 }
 
 /// Restores the terminal's modes and shows the cursor.
 pub fn restore() {
-    if let Some((before, Some(terminal))) = BEFORE.get() {
+    if let Some((before, Some(terminal))) = ORIGINAL_MODES.get() {
         let _ = tcsetattr(terminal, OptionalActions::Now, before);
     }
     let _ = Term::stderr().show_cursor();

@@ -10,12 +10,12 @@ pub fn show(time: Timestamp) -> String {
 }
 
 /// Reformats a node's timestamp (with UTC offset) like [`show`]. Any other text is returned unchanged.
-pub fn reword(text: &str) -> String {
-    of_node(text).map_or_else(|| text.to_owned(), show)
+pub fn reformat(text: &str) -> String {
+    parse_node_time(text).map_or_else(|| text.to_owned(), show)
 }
 
 /// Parses a timestamp with UTC offset as a node prints it, including Pacemaker's formats.
-pub fn of_node(text: &str) -> Option<Timestamp> {
+pub fn parse_node_time(text: &str) -> Option<Timestamp> {
     let pacemakers = |format: &str| Timestamp::strptime(format, text).ok();
     text.parse().ok().or_else(|| ["%a %b %e %T %Y %z", "%F %T%.f %:z"].into_iter().find_map(pacemakers))
 }
@@ -57,7 +57,7 @@ fn all_ways_of_the_nodes_read_the_same() {
         "2026-12-01 16:18:39.25 +01:00",
         "Tue Dec  1 16:18:39 2026 +0100",
     ] {
-        assert_eq!(reword(text), show(Timestamp::from_second(1_796_138_319).unwrap()), "{text}");
+        assert_eq!(reformat(text), show(Timestamp::from_second(1_796_138_319).unwrap()), "{text}");
     }
-    assert_eq!(reword("never"), "never");
+    assert_eq!(reformat("never"), "never");
 }

@@ -33,9 +33,9 @@ use std::sync::Arc;
 use anyhow::Result;
 use tokio::signal::unix::{SignalKind, signal};
 
-use self::app::{App, Door};
+use self::app::{AccessMode, App};
 use self::front::Front;
-use crate::command::{print, say};
+use crate::command::{print, print_message};
 use crate::exit::{self, WrongUsage};
 use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
@@ -58,9 +58,9 @@ pub struct Options {
 ///
 /// # Errors
 /// Invalid answers (exit code 3), or a port that is in use (exit code 2).
-pub fn run(source: &Source, places: GlobalOptions, options: Options, cli: &clap::Command) -> Result<u8> {
-    let door = Door::Address { token: crate::random::hex::<24>()?, read_only: options.read_only };
-    let app = Arc::new(App::new(source, places, door, cli)?);
+pub fn run(source: &Source, global_options: GlobalOptions, options: Options, cli: &clap::Command) -> Result<u8> {
+    let door = AccessMode::Address { token: crate::random::hex::<24>()?, read_only: options.read_only };
+    let app = Arc::new(App::new(source, global_options, door, cli)?);
     let listener = listen(options.port)?;
     let port = listener.local_addr()?.port();
     listener.set_nonblocking(true)?;
@@ -82,7 +82,7 @@ pub fn run(source: &Source, places: GlobalOptions, options: Options, cli: &clap:
     runtime.shutdown_timeout(std::time::Duration::from_secs(1));
     app.await_consoles();
     for run in app.runs.unfinished() {
-        say(&format!("This goes on to its end in the background: {}", run.command));
+        print_message(&format!("This goes on to its end in the background: {}", run.command));
     }
     Ok(exit::DONE)
 }
@@ -97,11 +97,11 @@ fn listen(port: Option<u16>) -> Result<TcpListener, WrongUsage> {
 
 fn announce(app: &App, port: u16, read_only: bool) -> Result<()> {
     let power = if read_only { "can see the state of the pair" } else { "is root on both nodes" };
-    say(&format!("Open this address in a browser. Whoever has it {power}. Ctrl-C ends this."));
+    print_message(&format!("Open this address in a browser. Whoever has it {power}. Ctrl-C ends this."));
     print(&format!("http://127.0.0.1:{port}{}\n", app.root()))?;
     let user = std::env::var("SUDO_USER").or_else(|_| std::env::var("USER")).map(|user| user + "@").unwrap_or_default();
     let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    say(&format!(
+    print_message(&format!(
         "If the browser is on another machine, run there first:\n  ssh -N -L {port}:127.0.0.1:{port} {user}{host}"
     ));
     Ok(())

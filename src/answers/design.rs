@@ -7,7 +7,7 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::settings::{Named, Settings};
+use super::settings::{ReferencedContent, Settings};
 use super::{Answers, HypervisorKind, Layout};
 
 /// The path of the layout in an answers file.
@@ -57,7 +57,7 @@ impl Design {
 
     /// Whether the text of an answers file sets both keys, so that its meaning does not depend on the installed pair.
     pub fn is_named_in(text: &str) -> bool {
-        let settings = Settings::of(text, &Named::new());
+        let settings = Settings::of(text, &ReferencedContent::new());
         [LAYOUT, HYPERVISOR].iter().all(|key| settings.get(key).is_some())
     }
 }

@@ -38,14 +38,14 @@ pub enum NicModel {
 
 impl DiskBus {
     /// The bus's name in libvirt and in the answers file.
-    pub fn word(self) -> &'static str {
+    pub fn keyword(self) -> &'static str {
         if self == Self::Sata { "sata" } else { "virtio" }
     }
 }
 
 impl NicModel {
     /// The model's name in libvirt and in the answers file.
-    pub fn word(self) -> &'static str {
+    pub fn keyword(self) -> &'static str {
         match self {
             Self::Virtio => "virtio",
             Self::E1000 => "e1000",
@@ -77,7 +77,7 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 impl Devices {
     pub(super) fn write(&self, file: &mut File, path: &str, nodes: &[NodeAnswers; 2]) -> Result<()> {
-        for (key, word) in [("disk_bus", self.disk_bus.word()), ("nic_model", self.nic_model.word())] {
+        for (key, word) in [("disk_bus", self.disk_bus.keyword()), ("nic_model", self.nic_model.keyword())] {
             file.optional(&format!("{path}.{key}"), Some(word).filter(|word| *word != "virtio"))?;
         }
         file.optional(&format!("{path}.cd"), self.cd.as_ref().map(|cd| cd.written(nodes)).as_deref())?;

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::load::disk_limit::{iops, kept, rate};
+use super::load::disk_limit::{iops, rate, snapshot_count};
 use super::load::form;
 use super::load::read::{Reader, Section};
 use super::written::{self, File};
@@ -48,7 +48,7 @@ impl Reader<'_> {
             disk_rate: self.take(section, "disk_rate", rate).flatten(),
             disk_iops: self.take(section, "disk_iops", iops).flatten(),
             snapshots: every
-                .zip(self.take(section, "keep_snapshots", kept))
+                .zip(self.take(section, "keep_snapshots", snapshot_count))
                 .map(|(every, keep)| SnapshotSchedule { every, keep }),
         }
     }

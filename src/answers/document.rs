@@ -10,7 +10,7 @@ use std::path::Path;
 use anyhow::Result;
 
 use super::load::{self, secret::ENV};
-use super::settings::{Change, Named, Setting, Settings};
+use super::settings::{Change, ReferencedContent, Setting, Settings};
 use super::{MASK, Secret, edit, tree};
 
 /// The text of an answers file, and the content of what it refers to.
@@ -19,7 +19,7 @@ pub struct Document {
     /// The text, including comments and inline secrets.
     pub text: String,
     /// The content of each referenced file and variable. References that could not be read are missing.
-    pub named: Named,
+    pub named: ReferencedContent,
 }
 
 impl std::fmt::Debug for Document {
@@ -39,7 +39,7 @@ pub fn read_named(name: &str, base: &Path) -> Option<Secret> {
 impl Document {
     /// Bundles the text with the result of `find` for each reference in the text.
     pub fn new(text: &str, find: impl Fn(&str) -> Option<Secret>) -> Self {
-        let settings = Settings::of(text, &Named::new());
+        let settings = Settings::of(text, &ReferencedContent::new());
         let names = settings.iter().filter_map(|setting| setting.name());
         Self { text: text.to_owned(), named: names.filter_map(|name| Some((name.to_owned(), find(name)?))).collect() }
     }
@@ -51,7 +51,7 @@ impl Document {
     /// The text with each secret masked, for its owner to edit. Show other people [`Document::redacted`] instead.
     pub fn masked(&self) -> String {
         let settings = self.settings();
-        let places = places(&self.text, settings.iter().filter(|setting| setting.is_secret));
+        let places = value_ranges(&self.text, settings.iter().filter(|setting| setting.is_secret));
         // Without quotes, YAML would parse the mask as an alias.
         splice(&self.text, places.into_iter().map(|(_, range)| (range, format!("'{MASK}'"))).collect())
     }
@@ -60,7 +60,8 @@ impl Document {
     pub fn with_values(&self, values: &BTreeMap<String, String>) -> String {
         let settings = self.settings();
         let changed = settings.iter().filter(|it| values.get(&it.key).is_some_and(|new| *new != it.written));
-        let words = places(&self.text, changed).into_iter().map(|(key, range)| (range, edit::scalar(&values[key])));
+        let words =
+            value_ranges(&self.text, changed).into_iter().map(|(key, range)| (range, edit::scalar(&values[key])));
         splice(&self.text, words.collect())
     }
 
@@ -69,10 +70,10 @@ impl Document {
     /// # Errors
     /// When a mask has moved to a key that had no secret.
     pub fn unmask(&self, edited: &str) -> Result<String> {
-        let (own, settings) = (self.settings(), Settings::of(edited, &Named::new()));
-        let (chars, old): (Vec<char>, _) = (self.text.chars().collect(), places(&self.text, own.iter()));
+        let (own, settings) = (self.settings(), Settings::of(edited, &ReferencedContent::new()));
+        let (chars, old): (Vec<char>, _) = (self.text.chars().collect(), value_ranges(&self.text, own.iter()));
         let mut secrets = Vec::new();
-        for (key, range) in places(edited, settings.iter().filter(|setting| setting.written == MASK)) {
+        for (key, range) in value_ranges(edited, settings.iter().filter(|setting| setting.written == MASK)) {
             match old.iter().find(|(known, _)| *known == key) {
                 Some((_, written)) => secrets.push((range, chars[written.clone()].iter().collect())),
                 // A new alias of a secret.
@@ -131,7 +132,7 @@ impl Document {
 
 /// The key of each setting, with the character range of its value. For an alias, the range is the value after the
 /// anchor.
-fn places<'a>(text: &str, settings: impl Iterator<Item = &'a Setting>) -> Vec<(&'a str, Range<usize>)> {
+fn value_ranges<'a>(text: &str, settings: impl Iterator<Item = &'a Setting>) -> Vec<(&'a str, Range<usize>)> {
     let (root, chars): (_, Vec<char>) = (tree::parse(text).root, text.chars().collect());
     let place = |setting: &'a Setting| {
         let mut node = edit::at(root.as_ref()?, &setting.path)?.clone();

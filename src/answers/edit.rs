@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use anyhow::{Result, bail};
 
-use super::load::value::all;
+use super::load::value::is_alphanumeric_or;
 use super::tree::{self, Node, Value};
 
 /// Part of a path in an answers file, such as `nodes`, `[0]` or `ssh` in `nodes[0].ssh`.
@@ -91,9 +91,11 @@ pub fn remove(source: &str, path: &str) -> Result<String> {
         // The dash may be on a line before the item, with a comment after it.
         let before =
             number.checked_sub(1).map_or(line_start(&chars, start.start), |before| end(&chars, &items[before]));
-        whole_lines(code(&chars, before..item.at.start).find(|at| chars[*at] == '-').unwrap_or(item.at.start))
+        whole_lines(
+            significant_positions(&chars, before..item.at.start).find(|at| chars[*at] == '-').unwrap_or(item.at.start),
+        )
     } else if chars[line_start(&chars, item.at.start)..item.at.start].iter().all(|c| c.is_whitespace())
-        && code(&chars, after..line_end(&chars, after)).all(|at| chars[at] == ',')
+        && significant_positions(&chars, after..line_end(&chars, after)).all(|at| chars[at] == ',')
     {
         whole_lines(item.at.start)
     } else {
@@ -187,7 +189,7 @@ fn write(source: &str, path: &str, value: &str) -> Result<String> {
                         into_flow(&chars, node, &inline(rest, value))
                     } else {
                         let column = entries.first().map_or(indent, |entry| entry.at.column - 1);
-                        below(&chars, end(&chars, node), &block(rest, value, column))
+                        insert_below(&chars, end(&chars, node), &block(rest, value, column))
                     });
                 };
                 // Remove `~`, `null` and `[]` and write a block instead: a list that grows on one line would soon be
@@ -195,7 +197,7 @@ fn write(source: &str, path: &str, value: &str) -> Result<String> {
                 let empty =
                     matches!(&entry.value.value, Value::List(items) if items.is_empty() && !flow && rest.len() > 1);
                 let null = matches!(entry.value.value, Value::Null);
-                let (from, to) = (colon(&chars, entry.at.end), end(&chars, &entry.value));
+                let (from, to) = (after_colon(&chars, entry.at.end), end(&chars, &entry.value));
                 let written = chars.get(entry.value.at.start..to).unwrap_or_default().iter().collect::<String>();
                 if written == EMPTY_LIST && empty || null && ["~", "null", "Null", "NULL"].contains(&written.as_str()) {
                     return write(&splice(&chars, from..to, ""), path, value);
@@ -204,12 +206,12 @@ fn write(source: &str, path: &str, value: &str) -> Result<String> {
                     let text = if rest.len() == 1 {
                         scalar(value)
                     } else if flow {
-                        within(&rest[1..], value)
+                        flow_value(&rest[1..], value)
                     } else {
                         let lines = block(&rest[1..], value, entry.at.column + 1);
-                        return Ok(below(&chars, entry.at.end, &lines));
+                        return Ok(insert_below(&chars, entry.at.end, &lines));
                     };
-                    let at = colon(&chars, entry.at.end);
+                    let at = after_colon(&chars, entry.at.end);
                     return Ok(splice(&chars, at..at, &format!(" {text}")));
                 }
                 indent = entry.at.column + 1;
@@ -218,13 +220,13 @@ fn write(source: &str, path: &str, value: &str) -> Result<String> {
             (Value::List(items), Part::Item(number)) if *number < items.len() => node = &items[*number],
             (Value::List(items), Part::Item(_)) => {
                 if chars.get(node.at.start) == Some(&'[') {
-                    return Ok(into_flow(&chars, node, &within(&rest[1..], value)));
+                    return Ok(into_flow(&chars, node, &flow_value(&rest[1..], value)));
                 }
                 let first = items.first().map_or(node.at.start, |item| item.at.start);
-                let column = dash(&chars, node.at.start, first).unwrap_or(indent);
-                return Ok(below(&chars, end(&chars, node), &block(rest, value, column)));
+                let column = dash_column(&chars, node.at.start, first).unwrap_or(indent);
+                return Ok(insert_below(&chars, end(&chars, node), &block(rest, value, column)));
             }
-            _ => bail!("`{path}` can't be set: `{}` is {}", shown(&parts[..done]), node.value.describe()),
+            _ => bail!("`{path}` can't be set: `{}` is {}", format_path(&parts[..done]), node.value.describe()),
         }
     }
     match node.value {
@@ -233,7 +235,7 @@ fn write(source: &str, path: &str, value: &str) -> Result<String> {
     }
 }
 
-fn shown(parts: &[Part]) -> String {
+fn format_path(parts: &[Part]) -> String {
     let mut text = String::new();
     for part in parts {
         match part {
@@ -269,17 +271,17 @@ fn block(parts: &[Part], value: &str, indent: usize) -> Vec<String> {
 /// Like [`block`], but on one line, for a key inside `{}`.
 fn inline(parts: &[Part], value: &str) -> String {
     match parts {
-        [Part::Key(key), rest @ ..] => format!("{key}: {}", within(rest, value)),
-        _ => within(parts, value),
+        [Part::Key(key), rest @ ..] => format!("{key}: {}", flow_value(rest, value)),
+        _ => flow_value(parts, value),
     }
 }
 
 /// A value on one line, with braces where it has keys.
-fn within(parts: &[Part], value: &str) -> String {
+fn flow_value(parts: &[Part], value: &str) -> String {
     match parts {
         [] => scalar(value),
         [Part::Key(_), ..] => format!("{{ {} }}", inline(parts, value)),
-        [Part::Item(_), rest @ ..] => format!("[{}]", within(rest, value)),
+        [Part::Item(_), rest @ ..] => format!("[{}]", flow_value(rest, value)),
     }
 }
 
@@ -289,7 +291,7 @@ pub(super) fn scalar(value: &str) -> String {
         return value.to_owned();
     }
     let plain = value.starts_with(|c: char| c.is_ascii_alphanumeric() || "/._".contains(c))
-        && all(value, "/._-@:+=")
+        && is_alphanumeric_or(value, "/._-@:+=")
         && !value.ends_with(':');
     if plain || value.parse::<i64>().is_ok() {
         value.to_owned()
@@ -313,7 +315,7 @@ fn splice(chars: &[char], range: Range<usize>, text: &str) -> String {
 }
 
 /// Inserts lines after the line that contains `at`.
-fn below(chars: &[char], at: usize, lines: &[String]) -> String {
+fn insert_below(chars: &[char], at: usize, lines: &[String]) -> String {
     let end = line_end(chars, at);
     splice(chars, end..end, &format!("\n{}", lines.join("\n")))
 }
@@ -340,13 +342,13 @@ fn into_flow(chars: &[char], node: &Node, text: &str) -> String {
     };
     let Some(last_value) = last_value else { return splice(chars, at..at, text) };
     let after = end(chars, last_value).min(at);
-    let comma = code(chars, after..at).find(|at| chars[*at] == ',');
+    let comma = significant_positions(chars, after..at).find(|at| chars[*at] == ',');
     if comma.is_some() && chars[after..at].contains(&'\n') {
         // The collection has one item per line. Insert below the last item, so that a trailing comment stays with its
         // item.
         let line = &chars[line_start(chars, last_value.at.start)..];
         let indent = " ".repeat(line.iter().take_while(|c| **c == ' ').count());
-        return below(chars, comma.unwrap_or(after), &[format!("{indent}{text},")]);
+        return insert_below(chars, comma.unwrap_or(after), &[format!("{indent}{text},")]);
     }
     let (at, before) = comma.map_or((after, ","), |comma| (comma + 1, ""));
     let long = at - line_start(chars, at) + text.len() > LONGEST_LINE;
@@ -359,7 +361,7 @@ fn into_flow(chars: &[char], node: &Node, text: &str) -> String {
 const LONGEST_LINE: usize = 160;
 
 /// The positions in a range between values that are neither white space nor part of a comment.
-fn code(chars: &[char], range: Range<usize>) -> impl Iterator<Item = usize> {
+fn significant_positions(chars: &[char], range: Range<usize>) -> impl Iterator<Item = usize> {
     let mut comment = false;
     range.filter(move |at| {
         comment = (comment || chars[*at] == '#') && chars[*at] != '\n';
@@ -383,7 +385,9 @@ pub(super) fn end(chars: &[char], node: &Node) -> usize {
     let own = match (&node.value, inner, close) {
         (Value::List(_) | Value::Map(_), inner, Some(close)) => {
             let from = inner.unwrap_or(node.at.start + 1).min(chars.len());
-            return code(chars, from..chars.len()).find(|at| chars[*at] == close).map_or(from, |at| at + 1);
+            return significant_positions(chars, from..chars.len())
+                .find(|at| chars[*at] == close)
+                .map_or(from, |at| at + 1);
         }
         (Value::List(_) | Value::Map(_), Some(inner), None) => inner,
         _ => node.at.end.min(chars.len()),
@@ -391,14 +395,14 @@ pub(super) fn end(chars: &[char], node: &Node) -> usize {
     let text = &chars[node.at.start.min(own)..own];
     // The parser's range of a quoted scalar includes the comment after it.
     if let (Value::Scalar(_), Some(quote @ ('\'' | '"'))) = (&node.value, text.first()) {
-        return node.at.start + quoted(text, *quote);
+        return node.at.start + quoted_length(text, *quote);
     }
     let trailing = text.iter().rev().take_while(|c| c.is_whitespace()).count();
     own - trailing
 }
 
 /// The length of a quoted text, including its quotes.
-fn quoted(text: &[char], quote: char) -> usize {
+fn quoted_length(text: &[char], quote: char) -> usize {
     let mut at = 1;
     while let Some(c) = text.get(at) {
         match *c {
@@ -413,13 +417,14 @@ fn quoted(text: &[char], quote: char) -> usize {
 }
 
 /// The column of the dash of a list's first item.
-fn dash(chars: &[char], list: usize, item: usize) -> Option<usize> {
-    let at = code(chars, line_start(chars, list.min(item))..item).filter(|at| chars[*at] == '-').last()?;
+fn dash_column(chars: &[char], list: usize, item: usize) -> Option<usize> {
+    let at =
+        significant_positions(chars, line_start(chars, list.min(item))..item).filter(|at| chars[*at] == '-').last()?;
     Some(at - line_start(chars, at))
 }
 
 /// The position after a key's colon.
-fn colon(chars: &[char], key: usize) -> usize {
+fn after_colon(chars: &[char], key: usize) -> usize {
     chars[key.min(chars.len())..].iter().position(|c| *c == ':').map_or(key, |found| key + found + 1)
 }
 

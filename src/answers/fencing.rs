@@ -11,9 +11,9 @@ use serde::Serialize;
 use super::written::File;
 use super::{NodeAnswers, Secret};
 
-pub(crate) use agent::{limits, no_secret};
+pub(crate) use agent::{is_public_parameter, timeout_parameters};
 pub use bmc::Bmc;
-pub(super) use read::BELONGS;
+pub(super) use read::METHOD_OF_KEY;
 
 /// How a node is fenced by its peer.
 #[derive(Debug, Clone, Serialize)]
@@ -143,7 +143,7 @@ impl FencingMethod {
             FencingMethod::Agent { name: agent, nodes } => {
                 let all =
                     nodes.iter_mut().enumerate().flat_map(|(index, all)| all.iter_mut().map(move |one| (index, one)));
-                all.filter(|(_, (name, _))| !no_secret(name))
+                all.filter(|(_, (name, _))| !is_public_parameter(name))
                     .map(|(index, (name, value))| (format!("{name} of {agent} (node {})", index + 1), value))
                     .collect()
             }
@@ -155,7 +155,7 @@ impl FencingMethod {
     }
 
     /// The individual methods: the method of each level (levels can't be nested), or just `self`.
-    pub fn single(&self) -> &[FencingMethod] {
+    pub fn individual_methods(&self) -> &[FencingMethod] {
         match self {
             FencingMethod::Levels { methods } => methods,
             method => std::slice::from_ref(method),
@@ -187,7 +187,7 @@ impl FencingMethod {
             "fence_ilo5",
             "fence_imm",
         ];
-        self.single().iter().find_map(|method| match method {
+        self.individual_methods().iter().find_map(|method| match method {
             FencingMethod::Agent { name, .. } => AGENTS.contains(&name.as_str()).then_some(name.as_str()),
             _ => None,
         })
@@ -196,7 +196,7 @@ impl FencingMethod {
     /// Whether every fencing device is a BMC. A BMC loses power together with its machine, so a node without power
     /// can't be fenced. The level `manual` does not count as a device, because nobody confirms within OCFS2's two and a
     /// half minutes.
-    pub fn goes_with_the_power(&self) -> bool {
+    pub fn relies_only_on_bmcs(&self) -> bool {
         const ON_BOARD: [&str; 10] = [
             "fence_ipmilan",
             "fence_ipmilanplus",
@@ -213,7 +213,7 @@ impl FencingMethod {
             FencingMethod::Ipmi { .. } => true,
             FencingMethod::Agent { name, .. } => ON_BOARD.contains(&name.as_str()),
             FencingMethod::Levels { methods } => {
-                methods.iter().all(|method| matches!(method, FencingMethod::Manual) || method.goes_with_the_power())
+                methods.iter().all(|method| matches!(method, FencingMethod::Manual) || method.relies_only_on_bmcs())
             }
             FencingMethod::Sbd { .. } | FencingMethod::Watchdog { .. } | FencingMethod::Ssh | FencingMethod::Manual => {
                 false
@@ -226,7 +226,7 @@ impl FencingMethod {
         let plugin = |method: &FencingMethod| {
             matches!(method, FencingMethod::Ipmi { .. } | FencingMethod::Sbd { .. } | FencingMethod::Ssh)
         };
-        self.single().iter().any(plugin)
+        self.individual_methods().iter().any(plugin)
     }
 
     /// Whether the method is SBD with a shared disk; never true for levels.
@@ -236,7 +236,7 @@ impl FencingMethod {
 
     /// The watchdog device, if `watchdog` is the only method or the last level.
     pub fn watchdog(&self) -> Option<&str> {
-        match self.single().last()? {
+        match self.individual_methods().last()? {
             FencingMethod::Watchdog { watchdog } => Some(watchdog),
             _ => None,
         }
@@ -270,13 +270,13 @@ impl FencingMethod {
     }
 
     /// Whether the last of several levels is [`FencingMethod::Manual`].
-    pub fn ends_in_a_person(&self) -> bool {
-        matches!(self.single().last(), Some(FencingMethod::Manual))
+    pub fn has_manual_level(&self) -> bool {
+        matches!(self.individual_methods().last(), Some(FencingMethod::Manual))
     }
 }
 
 /// The warning for a pair whose fencing [relies only on BMCs](FencingMethod::goes_with_the_power).
-pub const GOES_WITH_THE_POWER: &str = "fencing relies on the machines' own BMCs alone: a node that loses its power together with its BMC can't be \
+pub const BMC_ONLY_WARNING: &str = "fencing relies on the machines' own BMCs alone: a node that loses its power together with its BMC can't be \
                                        fenced, so its VMs stay off and those of the other node freeze";
-/// The remedy for [`GOES_WITH_THE_POWER`].
-pub const ANOTHER_WAY: &str = "a second fencing method that does not lose its power with the node: `hapair witness add` sets up a witness and the nodes' watchdogs. With OCFS2: two power supplies on two circuits, or `method: levels` with a switched power strip after the BMC";
+/// The remedy for [`BMC_ONLY_WARNING`].
+pub const BMC_ONLY_REMEDY: &str = "a second fencing method that does not lose its power with the node: `hapair witness add` sets up a witness and the nodes' watchdogs. With OCFS2: two power supplies on two circuits, or `method: levels` with a switched power strip after the BMC";

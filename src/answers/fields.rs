@@ -9,9 +9,9 @@ mod lookup;
 mod vms;
 mod web;
 
-use Need::{Default, Optional, Required, When};
+use Requirement::{Default, Optional, Required, When};
 
-pub use self::field::{Field, Kind, Need};
+pub use self::field::{Field, Kind, Requirement};
 use self::field::{field, secret, text};
 pub(super) use self::lookup::named;
 pub use self::lookup::{children, find, items, join};
@@ -19,9 +19,9 @@ use super::load::form;
 pub use super::load::form::{Form, Shape};
 pub use super::spelling::nearest;
 
-const BY_METHOD: Need = When("`method: ipmi` or `method: agent`");
-const NOT_LATER: Need = When("there is no `later`");
-const IPMI: Need = When("`method: ipmi`");
+const BY_METHOD: Requirement = When("`method: ipmi` or `method: agent`");
+const NOT_LATER: Requirement = When("there is no `later`");
+const IPMI: Requirement = When("`method: ipmi`");
 
 /// Every key, in the order of the wizard's questions and of the reference page.
 pub fn all() -> impl Iterator<Item = &'static Field> {

@@ -6,7 +6,7 @@
 
 use std::collections::HashMap;
 
-use super::fencing::limits;
+use super::fencing::timeout_parameters;
 use super::{FencingMethod, Layout, Start, Storage, Vm};
 
 /// Operations any resource may have.
@@ -116,7 +116,9 @@ impl Ids {
                     device(node, &names);
                 }
                 for node in nodes {
-                    self.add(limits(agent).iter().map(|(limit, _)| format!("fence-{number}{node}-{limit}-own")));
+                    self.add(
+                        timeout_parameters(agent).iter().map(|(limit, _)| format!("fence-{number}{node}-{limit}-own")),
+                    );
                 }
             }
             FencingMethod::Sbd { .. } => self.resource("fence-sbd", &["sbd_device", "pcmk_delay_base"]),

@@ -40,7 +40,7 @@ impl Answers {
 
     /// Whether the machines are disposable and contain no data. If so, hapair accepts fencing by SSH, a software
     /// watchdog, a BMC login with more rights than needed, and a cluster link that also carries the default route.
-    pub fn throw_away(&self) -> bool {
+    pub fn is_rehearsal(&self) -> bool {
         self.lab.is_some()
     }
 
@@ -62,14 +62,14 @@ impl Answers {
 
     /// Factor for the timeouts and intervals of the cluster and of O2CB. On emulated machines the cluster monitors its
     /// resources less often and with longer timeouts, since starting the agents would otherwise take all the processor's time.
-    pub fn pace(&self) -> u64 {
+    pub fn timeout_factor(&self) -> u64 {
         if self.emulated() { 2 } else { 1 }
     }
 
     /// Factor for the intervals at which the cluster monitors O2CB, the shared mount and the VMs on it. Their agents start many
     /// processes, and would take half the time of a User-Mode Linux machine from its guests.
-    pub fn monitor_pace(&self) -> u64 {
-        if self.lab == Some(LabProfile::Uml) { 6 } else { self.pace() }
+    pub fn monitor_interval_factor(&self) -> u64 {
+        if self.lab == Some(LabProfile::Uml) { 6 } else { self.timeout_factor() }
     }
 
     /// The fencing delay, in seconds, that lets one node win when both try to fence each other. The delay has to cover
@@ -85,6 +85,6 @@ impl Answers {
 
     /// Seconds that a node may take to accept a login. An emulated node may need half a minute.
     pub fn connect_timeout(&self) -> u64 {
-        if self.throw_away() { 45 } else { 15 }
+        if self.is_rehearsal() { 45 } else { 15 }
     }
 }

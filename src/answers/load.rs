@@ -1,10 +1,10 @@
 //! Loads an answers file and reports every problem at once, each with its line and column.
 
 mod build;
+mod correction;
 mod design;
 pub(super) mod disk_limit;
 pub(crate) mod form;
-mod mend;
 pub(crate) mod net;
 pub(crate) mod public_key;
 pub(crate) mod read;
@@ -12,7 +12,7 @@ mod release;
 pub(super) mod report;
 pub(super) mod secret;
 pub(crate) mod size;
-mod slip;
+mod typo;
 pub(crate) mod value;
 
 use std::collections::BTreeMap;
@@ -79,7 +79,7 @@ impl std::error::Error for LoadError {}
 /// Loads a file for a new pair. Referenced secrets are read from the environment and from paths relative to the file.
 pub fn file(path: &Path, secrets: Secrets) -> Result<Loaded, LoadError> {
     let (source, is_open) = read(path)?;
-    named(&source, path, secrets, &BTreeMap::new(), is_open, None)
+    with_references(&source, path, secrets, &BTreeMap::new(), is_open, None)
 }
 
 /// Returns the text of a file, and whether other users can read the file. The file is read only once, so it may be a
@@ -95,7 +95,7 @@ pub fn read(path: &Path) -> Result<(String, bool), LoadError> {
         Ok(source) => source,
         // The limit cut a character in two. The file is too large anyway, and its size is all that is reported.
         Err(valid) if bytes.len() > tree::LIMIT && valid.len() + 4 > bytes.len() => " ".repeat(bytes.len()).into(),
-        Err(valid) => return Err(LoadError::Problems(binary(path, &valid))),
+        Err(valid) => return Err(LoadError::Problems(not_utf8_problem(path, &valid))),
     };
     Ok((source.into_owned(), open))
 }
@@ -103,7 +103,7 @@ pub fn read(path: &Path) -> Result<(String, bool), LoadError> {
 /// Loads a text as if it were the file `path`. References (`PATH` or `env:NAME`) are looked up in `kept` first, then on
 /// this machine. `is_open` means that other users can read the text. `installed` is the pair's design, or `None` for a
 /// new pair.
-pub fn named(
+pub fn with_references(
     source: &str,
     path: &Path,
     secrets: Secrets,
@@ -147,7 +147,12 @@ pub fn text(
 ///
 /// # Errors
 /// All problems in the text, including missing secrets.
-pub fn unwritten(source: &str, name: &Path, base: &Path, kept: &BTreeMap<String, Secret>) -> Result<Loaded, Problems> {
+pub fn with_unsaved_secrets(
+    source: &str,
+    name: &Path,
+    base: &Path,
+    kept: &BTreeMap<String, Secret>,
+) -> Result<Loaded, Problems> {
     load(
         source,
         name,
@@ -194,7 +199,7 @@ pub fn with_machine(typed: &str) -> String {
 /// # Errors
 /// When PATH begins with `~` and the home directory is not known.
 pub fn secret_file(path: &str, base: &Path) -> Result<std::path::PathBuf, String> {
-    secret::full(path, &environment, base)
+    secret::absolute_path(path, &environment, base)
 }
 
 fn environment(name: &str) -> Option<String> {
@@ -207,7 +212,7 @@ fn others_can_read(metadata: &Metadata) -> bool {
     metadata.permissions().mode() & 0o044 != 0
 }
 
-fn binary(path: &Path, before: &str) -> Problems {
+fn not_utf8_problem(path: &Path, before: &str) -> Problems {
     let line = before.matches('\n').count() + 1;
     let column = before.rsplit('\n').next().unwrap_or_default().chars().count() + 1;
     let message = "the file is not UTF-8 text; give an answers file in YAML, saved as UTF-8";
@@ -244,9 +249,9 @@ fn load(
     let mut reader = new();
     let answers = reader.tree(&tree);
     if !reader.problems.is_empty() {
-        let slips = slip::find(source);
+        let slips = typo::find(source);
         if !slips.is_empty() {
-            let mended = mend::parse(source, &slips).unwrap_or_default();
+            let mended = correction::parse(source, &slips).unwrap_or_default();
             reader = new();
             // If the repaired text still can't be parsed, the typos are the cause, and only they are reported.
             if mended.root.is_some() {

@@ -6,7 +6,7 @@ use anyhow::Result;
 use serde::Serialize;
 
 use super::HypervisorKind;
-use super::load::read::{Got, Reader, Section};
+use super::load::read::{Located, Reader, Section};
 use super::load::{net, value};
 use super::written::File;
 use super::{Answers, Create, Layout, StaticAddress};
@@ -20,10 +20,10 @@ pub struct NodeAnswers {
     /// Host name as `uname -n` will print it: lower case, no dot, no underscore.
     pub name: String,
     /// How to log in to the node.
-    pub ssh: Reach,
+    pub ssh: Connection,
     /// How to log in until the node has the address in `ssh`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub initial_ssh: Option<Reach>,
+    pub initial_ssh: Option<Connection>,
     /// The ordinary user through whom hapair installs the SSH key for root.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub login_user: Option<String>,
@@ -53,7 +53,7 @@ pub struct NodeAnswers {
 /// How a node is reached.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Reach {
+pub enum Connection {
     /// hapair runs on this node.
     Local,
     /// `user@host[:port]`.
@@ -67,13 +67,13 @@ pub enum Reach {
     },
 }
 
-impl std::fmt::Display for Reach {
+impl std::fmt::Display for Connection {
     /// Formats the login as in the answers file.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Reach::Local => f.write_str("local"),
-            Reach::Ssh { user, host, port: None } => write!(f, "{user}@{host}"),
-            Reach::Ssh { user, host, port: Some(port) } => write!(f, "{user}@{host}:{port}"),
+            Connection::Local => f.write_str("local"),
+            Connection::Ssh { user, host, port: None } => write!(f, "{user}@{host}"),
+            Connection::Ssh { user, host, port: Some(port) } => write!(f, "{user}@{host}:{port}"),
         }
     }
 }
@@ -85,7 +85,7 @@ impl NodeAnswers {
         file.set(&at("name"), &self.name)?;
         file.optional(&at("later"), self.later.then_some("true"))?;
         file.set(&at("ssh"), &self.ssh.to_string())?;
-        file.optional(&at("initial_ssh"), self.initial_ssh.as_ref().map(Reach::to_string).as_deref())?;
+        file.optional(&at("initial_ssh"), self.initial_ssh.as_ref().map(Connection::to_string).as_deref())?;
         file.optional(&at("login_user"), self.login_user.as_deref())?;
         file.optional(&at("host_key"), self.host_key.as_deref())?;
         file.set(&at("address"), &self.address.to_string())?;
@@ -118,11 +118,11 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
             let keys: Vec<&str> = for_pairs().map(|section| section.key).collect();
             report("later", &format!("rules out `{}`; add them once this node has joined", keys.join("` and `")));
         }
-        let is_root = |reach: &Reach| matches!(reach, Reach::Ssh { user, .. } if user == "root");
+        let is_root = |reach: &Connection| matches!(reach, Connection::Ssh { user, .. } if user == "root");
         if node.login_user.is_some() && !(is_root(&node.ssh) && node.initial_ssh.iter().all(is_root)) {
             report("login_user", "gets your key to root; log in as root@HOST, or delete this line");
         }
-        if node.initial_ssh == Some(Reach::Local) {
+        if node.initial_ssh == Some(Connection::Local) {
             report("initial_ssh", "is for a node that is reached over SSH; delete this line");
         } else if node.initial_ssh.is_some() && node.host_key.is_none() {
             report("initial_ssh", "needs `host_key`, by which hapair knows the node at its new address");
@@ -134,15 +134,15 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
 /// The keys of a node that could be read.
 #[derive(Default)]
 struct Draft {
-    name: Option<Got<String>>,
-    ssh: Option<Got<Reach>>,
-    initial_ssh: Option<Reach>,
+    name: Option<Located<String>>,
+    ssh: Option<Located<Connection>>,
+    initial_ssh: Option<Connection>,
     login_user: Option<String>,
     host_key: Option<String>,
     interfaces: Vec<StaticAddress>,
     volume_group: Option<String>,
-    address: Option<Got<Ipv4Addr>>,
-    second: Option<Got<Ipv4Addr>>,
+    address: Option<Located<Ipv4Addr>>,
+    second: Option<Located<Ipv4Addr>>,
     device: Option<String>,
     erase: Option<String>,
     later: bool,
@@ -151,7 +151,7 @@ struct Draft {
 impl Draft {
     fn finish(self) -> Option<NodeAnswers> {
         let name = self.name?.value;
-        let by_name = self.later.then(|| Reach::Ssh { user: "root".to_owned(), host: name.clone(), port: None });
+        let by_name = self.later.then(|| Connection::Ssh { user: "root".to_owned(), host: name.clone(), port: None });
         Some(NodeAnswers {
             name,
             later: self.later,
@@ -174,7 +174,7 @@ impl Reader<'_> {
         &mut self,
         file: &Section<'_>,
         shared: bool,
-        device: Option<&Got<String>>,
+        device: Option<&Located<String>>,
     ) -> Option<[NodeAnswers; 2]> {
         let mut drafts: Vec<Draft> = Vec::new();
         if !file.has("nodes") {
@@ -219,7 +219,7 @@ impl Reader<'_> {
         Some([first?, second?])
     }
 
-    fn node(&mut self, node: &Section<'_>, shared: bool, device: Option<&Got<String>>) -> Draft {
+    fn node(&mut self, node: &Section<'_>, shared: bool, device: Option<&Located<String>>) -> Draft {
         let own = self.take(node, "device", value::device);
         let group = self.read(node, "volume_group", value::volume_group);
         if let Some(got) = group.as_ref().filter(|_| node.has("device")) {
@@ -238,7 +238,7 @@ impl Reader<'_> {
         Draft {
             name: self.read(node, "name", net::host_label),
             later,
-            ssh: if later { self.read(node, "ssh", net::reach) } else { self.needed(node, "ssh", net::reach) },
+            ssh: if later { self.read(node, "ssh", net::reach) } else { self.read_required(node, "ssh", net::reach) },
             initial_ssh: self.take(node, "initial_ssh", net::reach),
             login_user: self.take(node, "login_user", net::login_user),
             interfaces: Vec::new(),
@@ -267,10 +267,10 @@ impl Reader<'_> {
         }
         if let (Some(a), Some(b)) = (&one.ssh, &two.ssh) {
             let message = match (&a.value, &b.value) {
-                (Reach::Local, Reach::Local) => {
+                (Connection::Local, Connection::Local) => {
                     Some("only one node can be the machine that hapair runs on; write user@host")
                 }
-                (Reach::Ssh { host: a, port: x, .. }, Reach::Ssh { host: b, port: y, .. })
+                (Connection::Ssh { host: a, port: x, .. }, Connection::Ssh { host: b, port: y, .. })
                     if a.eq_ignore_ascii_case(b) && x == y =>
                 {
                     Some("is the same machine as the first node; give the login of the second")

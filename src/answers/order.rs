@@ -7,7 +7,7 @@ use anyhow::Result;
 use serde::Serialize;
 
 use super::Vm;
-use super::load::read::{Got, Reader, Section};
+use super::load::read::{Located, Reader, Section};
 use super::load::value;
 use super::written::File;
 
@@ -32,10 +32,10 @@ impl StartOrder {
 }
 
 /// Maps each VM to the VMs listed in its `after`.
-type Needs<'a> = BTreeMap<&'a str, Vec<&'a str>>;
+type Dependencies<'a> = BTreeMap<&'a str, Vec<&'a str>>;
 
 /// The direct and indirect dependencies of a VM, each mapped to the VM that lists it in `after`.
-fn needed<'a>(needs: &Needs<'a>, vm: &'a str) -> BTreeMap<&'a str, &'a str> {
+fn transitive_dependencies<'a>(needs: &Dependencies<'a>, vm: &'a str) -> BTreeMap<&'a str, &'a str> {
     let (mut found, mut open) = (BTreeMap::new(), vec![vm]);
     while let Some(then) = open.pop() {
         for first in needs.get(then).into_iter().flatten() {
@@ -51,12 +51,12 @@ fn needed<'a>(needs: &Needs<'a>, vm: &'a str) -> BTreeMap<&'a str, &'a str> {
 /// Pairs of groups: all VMs of the first group start before any VM of the second. Indirect dependencies are listed
 /// explicitly, because the cluster's chain of ordering constraints breaks at a VM that keeps running.
 pub fn start_orders(vms: &[Vm]) -> Vec<[Vec<&str>; 2]> {
-    let needs: Needs<'_> =
+    let needs: Dependencies<'_> =
         vms.iter().map(|vm| (vm.name.as_str(), vm.order.after.iter().map(String::as_str).collect())).collect();
     let mut priorities: BTreeMap<&str, u16> = BTreeMap::new();
     let mut orders = Vec::new();
     for vm in vms {
-        let first: Vec<&str> = needed(&needs, &vm.name).into_keys().collect();
+        let first: Vec<&str> = transitive_dependencies(&needs, &vm.name).into_keys().collect();
         // A VM's dependencies inherit its priority. Otherwise `after` and `priority` could contradict each other.
         for name in first.iter().copied().chain([vm.name.as_str()]) {
             let priority = priorities.entry(name).or_default();
@@ -75,9 +75,9 @@ pub fn start_orders(vms: &[Vm]) -> Vec<[Vec<&str>; 2]> {
 impl Reader<'_> {
     /// Reads the start order of each VM. `names` contains the VMs' names, or `None` where a name is invalid.
     pub(super) fn start_orders(&mut self, sections: &[Section<'_>], names: &[Option<String>]) -> Vec<StartOrder> {
-        let named: Vec<Vec<Got<String>>> =
+        let named: Vec<Vec<Located<String>>> =
             sections.iter().map(|section| self.texts(section, "after", value::vm_name)).collect();
-        let needs: Needs<'_> = (names.iter().zip(&named))
+        let needs: Dependencies<'_> = (names.iter().zip(&named))
             .filter_map(|(name, after)| Some((name.as_deref()?, after.iter().map(|it| it.value.as_str()).collect())))
             .collect();
         let mut in_a_circle = BTreeSet::new();
@@ -88,7 +88,7 @@ impl Reader<'_> {
                     format!("{name} comes after {}, but there is no such VM; correct or delete that", got.value),
                 );
             }
-            let by = needed(&needs, name);
+            let by = transitive_dependencies(&needs, name);
             if by.contains_key(name) && !in_a_circle.contains(name) {
                 let back = std::iter::successors(Some(by[name]), |vm| (*vm != name).then(|| by[vm]));
                 let mut circle: Vec<&str> = [name].into_iter().chain(back).collect();
@@ -102,7 +102,7 @@ impl Reader<'_> {
                 self.problem(entry.at, section.path_of(&entry.key), "is not possible on ubuntu-7.10; delete it");
             }
         }
-        let order = |(section, after): (&Section<'_>, &Vec<Got<String>>)| StartOrder {
+        let order = |(section, after): (&Section<'_>, &Vec<Located<String>>)| StartOrder {
             after: after.iter().map(|got| got.value.clone()).collect(),
             priority: self.take(section, "priority", value::priority).filter(|priority| *priority > 0),
         };

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::NodeAnswers;
-use super::load::read::{Got, Reader, Section};
+use super::load::read::{Located, Reader, Section};
 use super::load::{form, value};
 
 /// A file on a node or on the machine that runs hapair.
@@ -41,7 +41,7 @@ pub enum DiskFormat {
 
 impl DiskFormat {
     /// The format's name in the answers file.
-    pub fn word(self) -> &'static str {
+    pub fn keyword(self) -> &'static str {
         match self {
             Self::Raw => "raw",
             Self::Auto => "auto",
@@ -82,7 +82,7 @@ impl Origin {
 }
 
 impl Reader<'_> {
-    pub(super) fn origin(&mut self, got: &Got<(String, String)>) -> Option<Origin> {
+    pub(super) fn origin(&mut self, got: &Located<(String, String)>) -> Option<Origin> {
         let (name, path) = &got.value;
         let machine = match self.node_named(name) {
             Some(0) => Machine::First,
@@ -116,7 +116,7 @@ impl Reader<'_> {
             if let Some(got) = &sha256 {
                 self.refuse(got, "is only for a `from` that is a URL; delete this line");
             }
-            let place = Got { value: value::from(&from.value).ok()?, at: from.at, path: from.path };
+            let place = Located { value: value::from(&from.value).ok()?, at: from.at, path: from.path };
             return Some(Origin { member, format, other_files: other_files.is_some(), ..self.origin(&place)? });
         }
         let host = from.value.strip_prefix("http://").and_then(|rest| rest.split(['/', ':']).next());

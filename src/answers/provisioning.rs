@@ -7,11 +7,11 @@ use std::net::Ipv4Addr;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::load::read::{Got, Reader, Section};
+use super::load::read::{Located, Reader, Section};
 use super::load::{form, net, public_key, value};
 use super::user_data;
 use super::written::File;
-use super::{Answers, HypervisorKind, Image, Layout, NodeAnswers, Origin, Reach, TextFile, Vm};
+use super::{Answers, Connection, HypervisorKind, Image, Layout, NodeAnswers, Origin, TextFile, Vm};
 
 /// The maximum number of CD drives of a KVM guest. Xen emulates at most two CD drives and two disks.
 const MOST_CDS: usize = 4;
@@ -130,12 +130,12 @@ impl Reader<'_> {
         section: &Section<'_>,
         key: &str,
         parse: fn(&str) -> Result<T, String>,
-    ) -> Vec<Got<T>> {
+    ) -> Vec<Located<T>> {
         let mut found = Vec::new();
         for (index, item) in self.list(section, key).unwrap_or_default().iter().enumerate() {
             let path = format!("{}[{index}]", section.path_of(key));
             match self.scalar(item, item.at, &path, &section.field(key).kind).map(|(text, at)| (parse(text), at)) {
-                Some((Ok(value), at)) => found.push(Got { value, at, path }),
+                Some((Ok(value), at)) => found.push(Located { value, at, path }),
                 Some((Err(message), at)) => self.problem(at, path, message),
                 None => {}
             }
@@ -169,7 +169,7 @@ impl Reader<'_> {
         Some(CloudInit { user: user?, ssh_keys, address, gateway, dns, user_data, instance_id })
     }
 
-    fn user_data(&mut self, got: Got<String>) -> Option<TextFile> {
+    fn user_data(&mut self, got: Located<String>) -> Option<TextFile> {
         let (at, path) = (got.at, got.path.clone());
         let file = self.text_file(got)?;
         if let Err(problem) = user_data::keys(&file.text) {
@@ -183,13 +183,13 @@ impl Reader<'_> {
 pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     let mut owners: HashMap<String, String> = HashMap::new();
     for node in &answers.nodes {
-        let login = if let Reach::Ssh { host, .. } = &node.ssh { Some(host.clone()) } else { None };
+        let login = if let Connection::Ssh { host, .. } = &node.ssh { Some(host.clone()) } else { None };
         let own = [Some(node.address), node.second_address].map(|address| address.map(|it| it.to_string()));
         owners.extend(node.interfaces.iter().map(|it| (it.address.to_string(), node.name.clone())));
         owners.extend(own.into_iter().chain([login]).flatten().map(|address| (address, node.name.clone())));
     }
     if let Some(witness) = &answers.witness {
-        let login = if let Reach::Ssh { host, .. } = &witness.ssh { Some(host.clone()) } else { None };
+        let login = if let Connection::Ssh { host, .. } = &witness.ssh { Some(host.clone()) } else { None };
         let name = "the witness, which has to be a machine outside the pair";
         owners.extend(login.into_iter().chain([witness.address.clone()]).map(|address| (address, name.to_owned())));
     }

@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use serde_json::{Map, Value, json};
 
-use super::fencing::BELONGS;
-use super::fields::{self, Field, Form, Kind, Need, Shape};
+use super::fencing::METHOD_OF_KEY;
+use super::fields::{self, Field, Form, Kind, Requirement, Shape};
 use super::load::value::any_case;
 use super::vms;
 
@@ -36,7 +36,7 @@ fn object(parent: &str) -> Value {
             others = property(field);
         } else {
             properties.insert(key.to_owned(), property(field));
-            if field.need == Need::Required {
+            if field.need == Requirement::Required {
                 required.push(key);
             }
         }
@@ -89,7 +89,7 @@ fn without<'a>(keys: impl IntoIterator<Item = &'a str>) -> Value {
 /// Which keys each fencing method requires, and which belong to other methods.
 fn methods() -> Value {
     let rule = |methods: &[&str], needed: Option<&str>| {
-        let foreign = BELONGS.iter().filter(|(_, owner)| !methods.contains(owner));
+        let foreign = METHOD_OF_KEY.iter().filter(|(_, owner)| !methods.contains(owner));
         let mut then = without(foreign.map(|(key, _)| *key));
         if let Some(needed) = needed {
             then["required"] = json!([needed]);
@@ -129,20 +129,20 @@ fn property(field: &Field) -> Value {
         schema["allOf"] = methods();
     }
     // `packages:` without a value counts as left out.
-    if matches!(field.kind, Kind::Section) && field.need == Need::Optional {
+    if matches!(field.kind, Kind::Section) && field.need == Requirement::Optional {
         schema["type"] = json!(["object", "null"]);
     }
     if field.path == "vms" {
         schema["type"] = json!(["array", "null"]);
         schema["items"]["dependentSchemas"] = json!({
-            "config": without(vms::describing()),
+            "config": without(vms::hardware_keys()),
             "from": without(["image"]),
             "disks": without(["disk", "image", "from"]),
             "interfaces": without(["bridge", "mac"]),
         });
     }
     schema["description"] = json!(field.doc);
-    if let (Need::Default(text), Kind::Text(form)) = (field.need, field.kind) {
+    if let (Requirement::Default(text), Kind::Text(form)) = (field.need, field.kind) {
         schema["default"] = default(text, form);
     }
     schema
@@ -243,10 +243,10 @@ fn table(page: &mut String, parent: &str, title: &str, doc: &str) {
         };
         let value = if field.secret { format!("{value} (secret)") } else { value };
         let missing = match field.need {
-            Need::Required => "required".to_owned(),
-            Need::When(condition) => format!("required when {condition}"),
-            Need::Default(text) => format!("`{text}`"),
-            Need::Optional => String::new(),
+            Requirement::Required => "required".to_owned(),
+            Requirement::When(condition) => format!("required when {condition}"),
+            Requirement::Default(text) => format!("`{text}`"),
+            Requirement::Optional => String::new(),
         };
         let _ = writeln!(page, "| `{key}` | {value} | {missing} | {} |", field.doc);
     }

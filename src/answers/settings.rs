@@ -12,7 +12,7 @@ use super::{MASK, Secret, edit};
 const NAMED_BY: [(&str, &str); 3] = [("vms", "name"), ("bonds", "name"), ("networks", "bridge")];
 
 /// The content of each file and variable that the answers refer to, keyed by `PATH` or `env:NAME`.
-pub type Named = BTreeMap<String, Secret>;
+pub type ReferencedContent = BTreeMap<String, Secret>;
 
 /// One key with its value.
 #[derive(Clone)]
@@ -40,7 +40,7 @@ impl Setting {
     }
 
     /// The value that makes this setting refer to the given file or variable.
-    pub fn naming(&self, file: &str) -> String {
+    pub fn reference_to(&self, file: &str) -> String {
         if self.key.starts_with("vms[") || file.starts_with(ENV) { file.to_owned() } else { format!("file:{file}") }
     }
 
@@ -93,7 +93,7 @@ pub struct Change<'a> {
 
 impl Settings {
     /// Extracts the settings of a text. The result is empty if the text is not YAML.
-    pub fn of(text: &str, named: &Named) -> Self {
+    pub fn of(text: &str, named: &ReferencedContent) -> Self {
         let Some(root) = tree::parse(text).root else { return Self::default() };
         let secrets: BTreeSet<usize> = report::secret_places(&root).iter().map(|at| at.start).collect();
         // Without `address`, the witness's login also determines where the nodes reach the witness.
@@ -184,7 +184,7 @@ impl Change<'_> {
     /// Applies this change to another text, or returns `None` if that is not possible. `wanted` contains all settings
     /// of the version that the change comes from.
     pub(super) fn apply(&self, text: &str, wanted: &Settings) -> Option<String> {
-        let (there, own) = (Settings::of(text, &Named::new()), part(self.key));
+        let (there, own) = (Settings::of(text, &ReferencedContent::new()), part(self.key));
         let Some(new) = self.new else {
             return match there.path_of_part(own) {
                 _ if there.get(self.key).is_none() => Some(text.to_owned()),
@@ -231,7 +231,7 @@ mod tests {
     use super::*;
 
     fn changes(old: &str, new: &str) -> Vec<String> {
-        let named: Named = [("a", "same"), ("env:B", "same"), ("c", "other")]
+        let named: ReferencedContent = [("a", "same"), ("env:B", "same"), ("c", "other")]
             .map(|(name, text)| (name.to_owned(), Secret::new(text)))
             .into();
         Settings::of(old, &named).changes(&Settings::of(new, &named)).iter().map(ToString::to_string).collect()

@@ -72,15 +72,15 @@ impl Answers {
             let transfer = 2 * vm.memory_mib().unwrap_or(UNKNOWN_MIB) / MIB_PER_SECOND;
             vm.shutdown_timeout.unwrap_or(Vm::SHUTDOWN_TIMEOUT) + 60 + transfer
         };
-        (self.vms.iter().map(of_vm).sum::<u64>() * self.pace()).max(1).next_multiple_of(1200)
+        (self.vms.iter().map(of_vm).sum::<u64>() * self.timeout_factor()).max(1).next_multiple_of(1200)
     }
 
     pub fn timeouts(&self) -> Timeouts {
-        let (pace, fast) = (self.pace(), self.timing == Timing::Fast);
+        let (pace, fast) = (self.timeout_factor(), self.timing == Timing::Fast);
         let two_links = self.nodes.iter().all(|node| node.second_address.is_some());
         let (token, consensus) = self.timing.token_and_consensus(two_links);
         let method = &self.fencing.method;
-        let devices: u64 = method.single().iter().map(FencingMethod::seconds_before_watchdog).sum();
+        let devices: u64 = method.individual_methods().iter().map(FencingMethod::seconds_before_watchdog).sum();
         let boot_wait = if method.watchdog().is_some() { token + consensus + devices + SELF_FENCED + 5 } else { 30 };
         Timeouts {
             fast,

@@ -19,14 +19,14 @@ const LONGEST_LINE: usize = 3000;
 const STACK: usize = 64 * 1024 * 1024;
 
 /// The nesting limit: deeper than any answers file. Callers walk the tree recursively, on stacks of any size.
-const DEEPEST: usize = 32;
+const MAX_DEPTH: usize = 32;
 
 /// The parser copies the target of each alias. A file is refused if its aliases could copy more bytes than this,
 /// assuming that each alias copies the whole file.
-const MOST_COPIED: usize = 64 * LIMIT;
+const MAX_ALIAS_BYTES: usize = 64 * LIMIT;
 
 /// Parsing stops after this many duplicate keys.
-const MOST_DUPLICATES: u32 = 20;
+const MAX_DUPLICATES: u32 = 20;
 
 /// A position in the text: line and column from 1, and the range in characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -156,10 +156,10 @@ pub(crate) const TAB: &str =
 
 /// Parses `source`, which must not begin with a byte order mark.
 pub fn parse(source: &str) -> Tree {
-    let source = &spaced(source);
+    let source = &tabs_to_spaces(source);
     let flaw = match unreadable(source) {
         Some(flaw) => flaw,
-        None => match with_room(|| parse_readable(source)) {
+        None => match with_large_stack(|| parse_readable(source)) {
             Some(tree) => return tree,
             None => Flaw::new(At::START, "the file could not be parsed; is it an answers file in YAML?"),
         },
@@ -169,7 +169,7 @@ pub fn parse(source: &str) -> Tree {
 
 /// Replaces the tabs between a key and its value, or before a comment, with spaces: YAML allows tabs there, but the
 /// parser does not. All character positions stay the same.
-fn spaced(source: &str) -> Cow<'_, str> {
+fn tabs_to_spaces(source: &str) -> Cow<'_, str> {
     if !source.contains('\t') {
         return Cow::Borrowed(source);
     }
@@ -195,7 +195,7 @@ fn spaced(source: &str) -> Cow<'_, str> {
 }
 
 /// Runs `parse` on a stack that is large enough for the parser's recursion; `None` if it fails anyway.
-fn with_room(parse: impl FnOnce() -> Tree + Send) -> Option<Tree> {
+fn with_large_stack(parse: impl FnOnce() -> Tree + Send) -> Option<Tree> {
     std::thread::scope(|scope| {
         let room = std::thread::Builder::new().stack_size(STACK);
         room.spawn_scoped(scope, parse).ok()?.join().ok()
@@ -230,7 +230,7 @@ fn parse_readable(source: &str) -> Tree {
         let message = format!("`{name}` appears twice in the same section; keep one of them");
         flaws.push(Flaw::new(At { end: key.end, ..at }, message));
         let round = u32::try_from(duplicates.len()).unwrap_or(u32::MAX);
-        let Some(stand_in) = char::from_u32(0xE000 + round).filter(|_| round < MOST_DUPLICATES) else {
+        let Some(stand_in) = char::from_u32(0xE000 + round).filter(|_| round < MAX_DUPLICATES) else {
             return Tree { root: None, flaws };
         };
         chars[key].fill(stand_in);
@@ -249,7 +249,7 @@ fn unreadable(source: &str) -> Option<Flaw> {
         .as_bytes()
         .windows(3)
         .filter(|w| w[1] == b'*' && !w[0].is_ascii_alphanumeric() && w[0] != b'*' && !b"* \t\r\n".contains(&w[2]));
-    if aliases.count().saturating_mul(source.len()) > MOST_COPIED {
+    if aliases.count().saturating_mul(source.len()) > MAX_ALIAS_BYTES {
         let message = "there are too many aliases (`*name`) for an answers file; write out the values instead";
         return Some(Flaw::new(At::START, message));
     }
@@ -358,7 +358,7 @@ impl Reader<'_> {
         let at = At { end: yaml.span.end.index(), ..At::from_marker(yaml.span.start) };
         let (mut origin, mut style) = (None, Style::default());
         let value = match &yaml.data {
-            YamlData::Sequence(_) | YamlData::Mapping(_) if self.depth > DEEPEST => {
+            YamlData::Sequence(_) | YamlData::Mapping(_) if self.depth > MAX_DEPTH => {
                 self.flaws.push(Flaw::new(at, "this is nested too deeply for an answers file"));
                 Value::Flawed
             }

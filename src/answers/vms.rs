@@ -155,7 +155,7 @@ impl Vm {
     pub const SHUTDOWN_TIMEOUT: u64 = 200;
 
     /// The keys that control how the cluster treats a VM. Changing them needs no restart of the VM.
-    pub const OF_THE_CLUSTER: [&str; 12] = [
+    pub const CLUSTER_KEYS: [&str; 12] = [
         "prefer",
         "shutdown_timeout",
         "after",
@@ -300,7 +300,7 @@ impl Disk {
             Image::From(origin) => {
                 file.set(&at("from"), &origin.written(nodes))?;
                 file.optional(&at("sha256"), origin.download.as_ref().and_then(|it| it.sha256.as_deref()))?;
-                file.optional(&at("format"), origin.format.map(DiskFormat::word))?;
+                file.optional(&at("format"), origin.format.map(DiskFormat::keyword))?;
                 file.optional(&at("other_files"), origin.other_files.then_some("true"))?;
                 file.optional(&at("member"), origin.member.as_deref())
             }
@@ -310,8 +310,8 @@ impl Disk {
 }
 
 /// The keys that describe a VM's hardware. They can't be combined with `config`.
-pub(super) fn describing() -> impl Iterator<Item = &'static str> {
+pub(super) fn hardware_keys() -> impl Iterator<Item = &'static str> {
     fields::children("vms[]")
         .map(|(key, _)| key)
-        .filter(|key| !["name", "config"].contains(key) && !Vm::OF_THE_CLUSTER.contains(key))
+        .filter(|key| !["name", "config"].contains(key) && !Vm::CLUSTER_KEYS.contains(key))
 }

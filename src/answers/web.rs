@@ -31,8 +31,8 @@ impl Reader<'_> {
             self.problem(file.place("web"), "web", "needs systemd, which ubuntu-7.10 lacks; delete it");
         }
         let is_own = section.has("certificate") || section.has("key");
-        let [certificate, key] =
-            ["certificate", "key"].map(|key| Some(is_own.then(|| self.needed(&section, key, value::config))??.value));
+        let [certificate, key] = ["certificate", "key"]
+            .map(|key| Some(is_own.then(|| self.read_required(&section, key, value::config))??.value));
         let proxies = self.texts(&section, "proxies", proxy).into_iter().map(|got| got.value).collect();
         Some(Web { port: self.take(&section, "port", net::port)?, certificate, key, proxies })
     }

@@ -17,7 +17,7 @@ pub fn write(dir: &Path) -> Result<()> {
     fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
     let mut cli = super::command();
     cli.build();
-    for command in std::iter::once(&cli).chain(shown(&cli)) {
+    for command in std::iter::once(&cli).chain(visible_subcommands(&cli)) {
         let man = Man::new(command.clone()).source(concat!("hapair ", env!("CARGO_PKG_VERSION")));
         let path = dir.join(man.get_filename());
         let page = page(command, &man).with_context(|| format!("generating {}", path.display()))?;
@@ -27,7 +27,7 @@ pub fn write(dir: &Path) -> Result<()> {
 }
 
 /// The subcommands that appear in the manual.
-fn shown(command: &Command) -> impl Iterator<Item = &Command> {
+fn visible_subcommands(command: &Command) -> impl Iterator<Item = &Command> {
     command.get_subcommands().filter(|command| !command.is_hide_set() && command.get_name() != "help")
 }
 
@@ -40,14 +40,15 @@ fn page(command: &Command, man: &Man) -> io::Result<Vec<u8>> {
     man.render_options_section(&mut page)?;
     if command.get_name() != "hapair" {
         let usage = |order: &Command| order.clone().render_usage().to_string().replacen("Usage: ", "", 1);
-        let orders: Vec<_> = shown(command).map(|order| (usage(order), screen::about(order))).collect();
+        let orders: Vec<_> = visible_subcommands(command).map(|order| (usage(order), screen::about(order))).collect();
         if !orders.is_empty() {
             section(&mut page, "COMMANDS", &orders)?;
         }
         section(&mut page, "SEE ALSO", &[("hapair(1)", "")])?;
         return Ok(page);
     }
-    let commands = shown(command).map(|command| (format!("hapair-{}(1)", command.get_name()), screen::about(command)));
+    let commands = visible_subcommands(command)
+        .map(|command| (format!("hapair-{}(1)", command.get_name()), screen::about(command)));
     section(&mut page, "COMMANDS", &commands.collect::<Vec<_>>())?;
     section(&mut page, "EXAMPLES", screen::EXAMPLES)?;
     section(&mut page, "EXIT STATUS", &exit::MEANINGS.map(|(code, means)| (code.to_string(), means)))?;

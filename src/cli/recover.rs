@@ -6,7 +6,7 @@ use crate::command::recover::Request;
 
 /// What to recover from.
 #[derive(Debug, Subcommand)]
-pub enum Case {
+pub enum RecoverCommand {
     /// Clear the failures of a VM or another resource, so that the cluster tries it again
     Retry {
         /// Name of the resource, as `status` shows it

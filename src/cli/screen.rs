@@ -10,12 +10,15 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ("Inspect", &["check", "plan", "render", "steps", "explain"]),
     ("Try out", &["rehearse"]),
     ("Operate", &["status", "events", "web", "vm", "node", "recover", "drill"]),
-    (BY_NAME, &["config", "backup", "update", "pool", "shutdown", "startup", "alerts", "witness", "report", "user"]),
+    (
+        CONDENSED_GROUP,
+        &["config", "backup", "update", "pool", "shutdown", "startup", "alerts", "witness", "report", "user"],
+    ),
     ("Remove", &["undo"]),
 ];
 
 /// The group that the short help lists on a single line, by command name only.
-const BY_NAME: &str = "Maintain";
+const CONDENSED_GROUP: &str = "Maintain";
 
 /// Commands to start with.
 pub const EXAMPLES: &[(&str, &str)] =
@@ -34,7 +37,7 @@ pub fn text(cli: &Command) -> String {
 fn commands(cli: &Command, short: bool) -> String {
     let mut text = format!("{}\nUsage: hapair [COMMAND] [OPTIONS]      without a command: the wizard\n", about(cli));
     for (group, names) in GROUPS {
-        if short && *group == BY_NAME {
+        if short && *group == CONDENSED_GROUP {
             let _ = writeln!(text, "{group:9} {}", names.join(" "));
             continue;
         }

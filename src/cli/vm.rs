@@ -15,7 +15,7 @@ use crate::plan::vm::{VmOperation, is_label};
 
 /// What to do with a VM.
 #[derive(Debug, Clone, Subcommand)]
-pub enum Order {
+pub enum VmCommand {
     /// Show where each VM runs, its snapshots and its addresses
     List,
     /// Show the details of a VM, including changes that take effect at its next restart
@@ -302,13 +302,13 @@ impl Keys {
     }
 }
 
-impl Order {
+impl VmCommand {
     /// For commands that edit a VM in the answers file: the VM's name, the edit, and the confirmation. `None` for all
     /// other commands.
     ///
     /// # Errors
     /// Fails if `change` is given nothing to change.
-    pub fn described(&self) -> Result<Option<(String, described::VmEdit, Option<String>)>, WrongUsage> {
+    pub fn answers_edit(&self) -> Result<Option<(String, described::VmEdit, Option<String>)>, WrongUsage> {
         Ok(match self.clone() {
             Self::Add {
                 name,
@@ -387,10 +387,10 @@ impl Order {
                 (name, VmOperation::Move(to), None)
             }
             Self::Snapshot { name, label: given, remove } => {
-                let label = checked(given.unwrap_or_else(label))?;
+                let label = validated_label(given.unwrap_or_else(label))?;
                 (name, if remove { VmOperation::RemoveSnapshot(label) } else { VmOperation::Snapshot(label) }, None)
             }
-            Self::Rollback { name, label, confirm } => (name, VmOperation::Rollback(checked(label)?), confirm),
+            Self::Rollback { name, label, confirm } => (name, VmOperation::Rollback(validated_label(label)?), confirm),
             Self::Grow { name, size: text, disk } => {
                 let bytes = size(&text).map_err(WrongUsage)?;
                 (name, VmOperation::Grow(disk - 1, bytes.div_ceil(1 << 20)), None)
@@ -400,7 +400,7 @@ impl Order {
     }
 }
 
-fn checked(label: String) -> Result<String, WrongUsage> {
+fn validated_label(label: String) -> Result<String, WrongUsage> {
     if is_label(&label) {
         return Ok(label);
     }
@@ -419,7 +419,7 @@ mod tests {
         let words = ["hapair", "vm"].into_iter().chain(line.split(' '));
         let cli = Cli::try_parse_from(words).map_err(|error| error.to_string())?;
         let Some(Command::Vm { order, .. }) = cli.command else { panic!("not a VM's") };
-        let answers = crate::judge::preflight::samples::answers();
+        let answers = crate::diagnosis::preflight::samples::answers();
         order.operation(&answers).map(|operation| operation.map(|(_, operation, _)| operation)).map_err(|error| error.0)
     }
 
@@ -429,7 +429,7 @@ mod tests {
         let described = |line: &str| {
             let cli = Cli::try_parse_from(["hapair", "vm"].into_iter().chain(line.split(' '))).expect(line);
             let Some(Command::Vm { order, .. }) = cli.command else { panic!("not a VM's") };
-            order.described().map(|found| found.map(|(_, operation, _)| operation)).map_err(|error| error.0)
+            order.answers_edit().map(|found| found.map(|(_, operation, _)| operation)).map_err(|error| error.0)
         };
         let key = |key: &str, value: &str| (key.to_owned(), value.to_owned());
         let added = Add(vec![key("memory", "2G"), key("disk", "20G")], super::Files::default());

@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use crate::answers::Layout;
 use crate::node::process::Process;
-use crate::node::{At, Cmd, Lost, Pair};
+use crate::node::{At, Cmd, Pair, TransportError};
 use crate::pair::cluster::{CRM_MON, ClusterView, NodeView};
 use crate::pair::facts::cpu;
 use crate::pair::health::cluster_view;
@@ -17,9 +17,9 @@ use crate::run::session::Session;
 use crate::run::setup::Setup;
 
 /// Returns the node that has not responded to this command, if the storage layout lets the other node work alone.
-fn silent(setup: &Setup) -> Option<At> {
+fn unresponsive_node(setup: &Setup) -> Option<At> {
     let is_possible = setup.answers.storage.layout == Layout::DrbdPerVm && !setup.answers.is_single();
-    setup.config.as_ref()?.silent().filter(|_| is_possible)
+    setup.config.as_ref()?.unresponsive_node().filter(|_| is_possible)
 }
 
 /// Whether the cluster knows that a node is off. Only then is it certain that the node runs no VM and changes nothing.
@@ -36,7 +36,7 @@ fn view_of(pair: &Pair, at: At) -> Option<ClusterView> {
 /// # Errors
 /// A [`Failure`] with exit code 5 if a node does not respond and its peer may not work alone.
 pub(crate) fn connect(setup: &Setup, may_write: bool) -> Result<Pair> {
-    let Some(lost) = silent(setup) else { return setup.connect(may_write) };
+    let Some(lost) = unresponsive_node(setup) else { return setup.connect(may_write) };
     let pair = setup.connect_without(lost, may_write)?;
     let (name, survivor) = (setup.answers.names()[lost], setup.answers.names()[lost.peer()]);
     let Some(view) = view_of(&pair, lost.peer()).filter(|view| view.node(name).is_some_and(|node| !node.online)) else {
@@ -51,7 +51,7 @@ pub(crate) fn connect(setup: &Setup, may_write: bool) -> Result<Pair> {
     } else {
         "the cluster does not know whether it is off".to_owned()
     };
-    let pair = setup.connect_even_one(may_write)?;
+    let pair = setup.connect_available(may_write)?;
     match pair.at(lost).exec(&Cmd::read(["true"])) {
         Ok(_) => Ok(pair),
         Err(error) => {
@@ -67,7 +67,7 @@ pub(crate) fn connect(setup: &Setup, may_write: bool) -> Result<Pair> {
 /// # Errors
 /// A [`Failure`] with exit code 5 if the install needs a node that does not respond.
 pub(super) fn connect_to_install(setup: &Setup, may_write: bool) -> Result<Pair> {
-    let (Some(lost), Some(config)) = (silent(setup), &setup.config) else { return setup.connect(may_write) };
+    let (Some(lost), Some(config)) = (unresponsive_node(setup), &setup.config) else { return setup.connect(may_write) };
     let pair = connect(setup, may_write)?;
     let (Some(head), true) = (config.head(), pair.absent().is_some()) else { return Ok(pair) };
     let (stored, own) = (head.document().settings(), config.document.settings());
@@ -75,7 +75,7 @@ pub(super) fn connect_to_install(setup: &Setup, may_write: bool) -> Result<Pair>
     let changed: BTreeSet<&str> = changes.iter().filter_map(|change| change.key.split(['.', '[']).next()).collect();
     if let Some(section) = changed.iter().find(|section| !changes_alone(section)) {
         let why = format!("`{section}` can be changed only while both nodes are up; nothing was changed");
-        return Err(unreachable(setup.answers.names()[lost], &Lost::Unreachable(why)).into());
+        return Err(unreachable(setup.answers.names()[lost], &TransportError::Unreachable(why)).into());
     }
     let mark = Cmd::read(["test", "-e", &format!("/var/lib/hapair/{CATCH_UP}")]);
     let has_work = !changed.is_empty() || pair.at(lost.peer()).exec(&mark).is_ok_and(|output| output.ok());
@@ -83,7 +83,7 @@ pub(super) fn connect_to_install(setup: &Setup, may_write: bool) -> Result<Pair>
 }
 
 /// Completes the survey with the facts that would have come from the node that is down.
-pub(super) fn recall_peer(session: &mut Session<'_>) -> Result<()> {
+pub(super) fn fill_in_absent_peer(session: &mut Session<'_>) -> Result<()> {
     let Some(survivor) = session.lost().map(At::peer) else { return Ok(()) };
     // This guest definition contains the CPU model that the last install found to be common to both nodes.
     let read = Cmd::read(["cat", "/etc/hapair/move-proof.xml"]);

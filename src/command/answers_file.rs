@@ -16,9 +16,9 @@ use crate::run::config::{Source, store};
 pub const VARIABLE: &str = "HAPAIR_ANSWERS";
 
 /// The default file name. The wizard suggests it, and it is the last file that commands look for.
-pub const USUAL: &str = "hapair.yaml";
+pub const DEFAULT_FILE: &str = "hapair.yaml";
 
-/// Locates the answers. In order of precedence: an option, the file that [`VARIABLE`] names, [`USUAL`] in the current
+/// Locates the answers. In order of precedence: an option, the file that [`VARIABLE`] names, [`DEFAULT_FILE`] in the current
 /// folder, and this machine's stored configuration if it is a node. `told` is called with a notice when a file is used
 /// that no option named.
 ///
@@ -42,18 +42,18 @@ pub fn find(
         told(&format!("answers: {} (from ${VARIABLE})", named.display()));
         return Ok(Source::File(named));
     }
-    if Path::new(USUAL).exists() {
+    if Path::new(DEFAULT_FILE).exists() {
         let user = rustix::process::geteuid().as_raw();
         let through_sudo = std::env::var("SUDO_UID").ok().and_then(|uid| uid.parse().ok()).filter(|_| user == 0);
-        require_owner(Path::new(USUAL), &[0, user, through_sudo.unwrap_or(user)])?;
-        told(&format!("answers: ./{USUAL}"));
-        return Ok(Source::File(USUAL.into()));
+        require_owner(Path::new(DEFAULT_FILE), &[0, user, through_sudo.unwrap_or(user)])?;
+        told(&format!("answers: ./{DEFAULT_FILE}"));
+        return Ok(Source::File(DEFAULT_FILE.into()));
     }
     if Path::new(store::FOLDER).exists() {
         return Ok(Source::ThisNode);
     }
     Err(WrongUsage(format!(
-        "{command} needs an answers file: --answers FILE, ${VARIABLE} or ./{USUAL}; or a pair that is installed: --host root@NODE; \
+        "{command} needs an answers file: --answers FILE, ${VARIABLE} or ./{DEFAULT_FILE}; or a pair that is installed: --host root@NODE; \
          to create a file with the wizard: hapair ask"
     )))
 }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result};
 
 use crate::answers::load::{self, LoadError, Secrets};
-use crate::command::answers_file::{USUAL, write};
-use crate::command::{install, say};
+use crate::command::answers_file::{DEFAULT_FILE, write};
+use crate::command::{install, print_message};
 use crate::encoding;
 use crate::exit;
 use crate::plan::step::Catalog;
@@ -20,13 +20,13 @@ use crate::ui::report::style::Tone;
 use crate::ui::wizard::Wizard;
 use crate::ui::wizard::asker::Asker;
 use crate::ui::wizard::draft::Draft;
-use crate::ui::wizard::machines::{Machines, Real};
+use crate::ui::wizard::machines::{Machines, RealMachines};
 use crate::ui::wizard::question::{Check, Choice, Kind, Question};
-use crate::ui::wizard::terminal::{Terminal, here};
+use crate::ui::wizard::terminal::{Terminal, is_interactive};
 
 /// What to do with the answers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Then {
+pub enum AfterWizard {
     /// Only save the answers.
     Save,
     /// Show what will be done, ask for confirmation, install.
@@ -41,23 +41,23 @@ pub enum Then {
 ///
 /// # Errors
 /// If the file can't be read or written, is invalid, or names a machine that can't be reached.
-pub fn run(file: Option<&Path>, places: &GlobalOptions, then: &Then) -> Result<u8> {
-    let draft = begin(file)?;
-    if !here() {
-        if *then == Then::Save && draft.load().is_ok() {
-            say("hapair: the answers are complete; there is nothing to ask");
+pub fn run(file: Option<&Path>, global_options: &GlobalOptions, then: &AfterWizard) -> Result<u8> {
+    let draft = load_draft(file)?;
+    if !is_interactive() {
+        if *then == AfterWizard::Save && draft.load().is_ok() {
+            print_message("hapair: the answers are complete; there is nothing to ask");
             return Ok(exit::DONE);
         }
-        say(&missing(&draft, file));
+        print_message(&missing(&draft, file));
         return Ok(exit::ANSWERS);
     }
-    let cancel = Cancel::listen_at_once()?;
+    let cancel = Cancel::listen_with_immediate_exit()?;
     let mut terminal = Terminal::new();
-    let mut machines = Real::new(places.clone())?;
-    match wizard(&mut terminal, &mut machines, file, draft, places, then, &cancel) {
+    let mut machines = RealMachines::new(global_options.clone())?;
+    match wizard(&mut terminal, &mut machines, file, draft, global_options, then, &cancel) {
         Err(error) if error.is::<crate::ui::wizard::asker::Interrupted>() => {
             terminal::restore();
-            say("hapair: cancelled; nothing was changed");
+            print_message("hapair: cancelled; nothing was changed");
             Ok(exit::INTERRUPTED)
         }
         other => other,
@@ -65,7 +65,7 @@ pub fn run(file: Option<&Path>, places: &GlobalOptions, then: &Then) -> Result<u
 }
 
 /// Loads the answers given so far. An invalid value is an error; the wizard does not ask for it again.
-fn begin(file: Option<&Path>) -> Result<Draft> {
+fn load_draft(file: Option<&Path>) -> Result<Draft> {
     let Some(path) = file else { return Ok(Draft::new("", PathBuf::from("."))) };
     let text = match std::fs::read(path) {
         Ok(bytes) => match encoding::decode(&bytes) {
@@ -111,38 +111,38 @@ pub fn wizard(
     machines: &mut dyn Machines,
     file: Option<&Path>,
     draft: Draft,
-    places: &GlobalOptions,
-    then: &Then,
+    global_options: &GlobalOptions,
+    then: &AfterWizard,
     cancel: &Cancel,
 ) -> Result<u8> {
-    let catalog = Catalog::load(places.steps_dir.as_deref())?;
-    asker.say(
+    let catalog = Catalog::load(global_options.steps_dir.as_deref())?;
+    asker.print(
         Tone::Strong,
         &format!("hapair {}: makes a high-availability pair of two machines", env!("CARGO_PKG_VERSION")),
     );
-    asker.say(
+    asker.print(
         Tone::Faint,
         "Nothing is changed before you have reviewed and confirmed it. Press Ctrl-C to quit at any time.",
     );
-    if places.lab == Some(crate::answers::LabProfile::StandIn) {
-        asker.say(
+    if global_options.lab == Some(crate::answers::LabProfile::StandIn) {
+        asker.print(
             Tone::Warning,
             "These are throw-away machines without a hypervisor: a small service stands in for each virtual machine.",
         );
     }
     // Between the questions, the screen is free for other output.
-    let mut wizard = Wizard::new(asker, machines, &catalog, places.lab.is_some(), draft);
+    let mut wizard = Wizard::new(asker, machines, &catalog, global_options.lab.is_some(), draft);
     loop {
         let facts = wizard.ask()?;
         let Some(file) = file.map(Path::to_owned).or_else(|| wizard.draft.get("@file").map(PathBuf::from)) else {
             let question = file_question(&wizard.draft);
-            wizard.put(&question)?;
+            wizard.ask_question(&question)?;
             continue;
         };
-        let Then::Install { ignore } = then else { return only_save(&mut wizard, &file, places) };
+        let AfterWizard::Install { ignore } = then else { return only_save(&mut wizard, &file, global_options) };
         // The BMCs are tested with the passwords that will be written to files later.
         let loaded = wizard.draft.resolved().map_err(LoadError::Problems)?;
-        let mut setup = Setup::new(loaded.answers, places.clone())?;
+        let mut setup = Setup::new(loaded.answers, global_options.clone())?;
         setup.warnings = loaded.warnings;
         setup.ignore.clone_from(ignore);
         let review = wizard.review(&setup, &facts)?;
@@ -151,18 +151,18 @@ pub fn wizard(
         let free = review.refusals.is_empty();
         let reply = wizard.asker().ask(&final_question(free), &|_| Ok(()))?;
         match &reply {
-            _ if reply.says("install") => {
+            _ if reply.sets_note_to("install") => {
                 save(&wizard.draft, &file)?;
-                wizard.asker().say(Tone::Faint, &format!("The answers are in {}.", file.display()));
-                return go(&file, places, ignore, review.told, cancel);
+                wizard.asker().print(Tone::Faint, &format!("The answers are in {}.", file.display()));
+                return start_install(&file, global_options, ignore, review.told, cancel);
             }
-            _ if reply.says("again") => {}
-            _ if reply.says("save") => return only_save(&mut wizard, &file, places),
+            _ if reply.sets_note_to("again") => {}
+            _ if reply.sets_note_to("save") => return only_save(&mut wizard, &file, global_options),
             _ => {
                 if !wizard.back() {
                     wizard
                         .asker()
-                        .say(Tone::Faint, "There are no questions to go back to; edit the answers file instead.");
+                        .print(Tone::Faint, "There are no questions to go back to; edit the answers file instead.");
                 }
             }
         }
@@ -170,10 +170,10 @@ pub fn wizard(
 }
 
 /// Saves the answers, and prints the command that installs with them.
-fn only_save(wizard: &mut Wizard<'_>, file: &Path, places: &GlobalOptions) -> Result<u8> {
+fn only_save(wizard: &mut Wizard<'_>, file: &Path, global_options: &GlobalOptions) -> Result<u8> {
     save(&wizard.draft, file)?;
-    wizard.asker().say(Tone::Good, &format!("The answers are in {}, readable by you only.", file.display()));
-    wizard.asker().say(Tone::Plain, &format!("To install: {}", places.command("install", file)));
+    wizard.asker().print(Tone::Good, &format!("The answers are in {}, readable by you only.", file.display()));
+    wizard.asker().print(Tone::Plain, &format!("To install: {}", global_options.command("install", file)));
     Ok(exit::DONE)
 }
 
@@ -212,7 +212,7 @@ fn file_question(draft: &Draft) -> Question {
     let cluster = draft.get("cluster").unwrap_or_default();
     // Prefer the name that the other commands look for. A second pair in the same folder gets a file named after it.
     let own = (1..100).map(|n| if n == 1 { format!("{cluster}.yaml") } else { format!("{cluster}-{n}.yaml") });
-    let default = std::iter::once(USUAL.to_owned()).chain(own).find(|name| !Path::new(name).exists());
+    let default = std::iter::once(DEFAULT_FILE.to_owned()).chain(own).find(|name| !Path::new(name).exists());
     let check: Check = Arc::new(|typed: &str| {
         let path = Path::new(typed);
         if path.exists() {
@@ -262,15 +262,22 @@ fn save(draft: &Draft, file: &Path) -> Result<()> {
 }
 
 /// Installs, like `hapair install --answers FILE`. `told` contains the warnings that the user has already seen.
-fn go(file: &Path, places: &GlobalOptions, ignore: &[String], told: Vec<String>, cancel: &Cancel) -> Result<u8> {
+fn start_install(
+    file: &Path,
+    global_options: &GlobalOptions,
+    ignore: &[String],
+    told: Vec<String>,
+    cancel: &Cancel,
+) -> Result<u8> {
     // The install needs an ordinary terminal, like any other command.
     terminal::restore();
-    let mut setup = Setup::open(&Source::File(file.to_owned()), places.clone(), Secrets::Resolve, Purpose::Propose)?;
+    let mut setup =
+        Setup::open(&Source::File(file.to_owned()), global_options.clone(), Secrets::Resolve, Purpose::Propose)?;
     setup.ignore = ignore.to_vec();
     // The warnings about the answers were shown too, but without the name of the file.
     setup.told = [told, setup.warnings.clone()].concat();
-    cancel.patient();
-    let options = super::operation::Options::new(cancel, places.command("install", file));
+    cancel.enable_graceful_stop();
+    let options = super::operation::Options::new(cancel, global_options.command("install", file));
     install::run_with_images(setup, &install::Run::whole("install", options))
 }
 

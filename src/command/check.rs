@@ -5,14 +5,14 @@ use std::fmt::Write as _;
 use anyhow::Result;
 
 use crate::command::print;
+use crate::diagnosis::preflight::{self, Finding, wire::LinkMeasurements};
 use crate::exit;
-use crate::judge::preflight::{self, Finding, wire::Wire};
 use crate::node::Pair;
 use crate::pair::facts::{Depth, Facts};
 use crate::pair::refusal::{Part, Refusal, RefusalKind};
 use crate::plan::Plan;
 use crate::plan::action::State;
-use crate::run::engine::Judged;
+use crate::run::engine::EvaluatedAction;
 use crate::run::failure::{Failure, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
@@ -20,30 +20,30 @@ use crate::run::setup::Setup;
 /// Prints the findings and returns the exit code. Fails if a node can't be reached.
 pub fn run(setup: &Setup) -> Result<u8> {
     let pair = setup.connect(false)?;
-    let checked = on(setup, &pair)?;
+    let checked = check_pair(setup, &pair)?;
     print(&checked.text(setup))?;
     Ok(checked.code())
 }
 
 /// What `hapair check` found.
 #[derive(Debug, Clone)]
-pub struct Checked {
+pub struct CheckReport {
     pub facts: [Facts; 2],
     /// Findings, errors first.
     pub findings: Vec<Finding>,
     /// Findings that the user wants to ignore.
     pub ignored: Vec<Finding>,
     /// Measurements of the link between the nodes.
-    pub wire: Wire,
+    pub wire: LinkMeasurements,
 }
 
 /// Checks a pair without changing the nodes. Fails if a node can't be reached.
-pub fn on(setup: &Setup, pair: &Pair) -> Result<Checked> {
+pub fn check_pair(setup: &Setup, pair: &Pair) -> Result<CheckReport> {
     let (facts, records) = setup.read(pair, Depth::Whole)?;
     let platforms = setup.platforms(&facts);
     let planned = match &platforms {
         [Ok(first), Ok(second)] if first.id == second.id => {
-            let session = Session::surveyed(setup, pair.clone(), setup.judged(facts.clone(), records)?)?;
+            let session = Session::surveyed(setup, pair.clone(), setup.survey_from_facts(facts.clone(), records)?)?;
             Some((session.plan()?, session))
         }
         _ => None,
@@ -54,19 +54,19 @@ pub fn on(setup: &Setup, pair: &Pair) -> Result<Checked> {
     findings.extend(crate::features::ALL.iter().flat_map(|feature| feature.warnings(&setup.answers, pair)));
     let wire = evidence.wire.clone();
     if let Some((plan, session)) = &planned {
-        steps(session, plan, &mut findings)?;
+        add_step_refusals(session, plan, &mut findings)?;
     }
-    let ignored = preflight::ignored(&mut findings, &setup.ignore);
+    let ignored = preflight::remove_ignored(&mut findings, &setup.ignore);
     findings.sort_by_key(|finding| !finding.error);
-    Ok(Checked { facts, findings, ignored, wire })
+    Ok(CheckReport { facts, findings, ignored, wire })
 }
 
 /// Adds the steps' refusals to `findings`, without duplicates: the preflight finds some of the same problems, and
 /// several steps check the same device.
-fn steps(session: &Session<'_>, plan: &Plan, findings: &mut Vec<Finding>) -> Result<(), Failure> {
+fn add_step_refusals(session: &Session<'_>, plan: &Plan, findings: &mut Vec<Finding>) -> Result<(), Failure> {
     // The text of each finding, without the name of its step.
     let mut told: Vec<String> = findings.iter().map(|finding| finding.what.clone()).collect();
-    for Judged { step, action, at, state } in session.judge(plan)? {
+    for EvaluatedAction { step, action, at, state } in session.evaluate(plan)? {
         let State::Refused(Refusal { kind, check, what, next, parts }) = state else { continue };
         if kind == RefusalKind::Failed {
             continue;
@@ -91,7 +91,7 @@ fn steps(session: &Session<'_>, plan: &Plan, findings: &mut Vec<Finding>) -> Res
     Ok(())
 }
 
-impl Checked {
+impl CheckReport {
     /// Exit code: 0, 4, or 6 when only consent is missing.
     pub fn code(&self) -> u8 {
         let mut errors = self.findings.iter().filter(|finding| finding.error).peekable();
@@ -123,7 +123,7 @@ impl Checked {
         for warning in &setup.warnings {
             let _ = writeln!(text, "warning: {warning}");
         }
-        let findings = preflight::once(&self.findings);
+        let findings = preflight::merge_duplicate_warnings(&self.findings);
         for finding in &findings {
             let word = if finding.error { "error" } else { "warning" };
             let _ = writeln!(text, "{word}: {}: {}", finding.name, finding.sentence());

@@ -9,7 +9,7 @@ use dialoguer::Confirm;
 use serde_json::json;
 
 use super::operation::Options;
-use super::{install, print, print_json, print_script, say};
+use super::{install, print, print_json, print_message, print_script};
 use crate::answers::document::{Document, read_named};
 use crate::answers::load;
 use crate::answers::settings::{Change, Settings};
@@ -29,7 +29,7 @@ use crate::ui::theme::Theme;
 /// Reads all revisions. Fails if there are none.
 fn revisions(setup: &Setup) -> Result<Store> {
     let store = setup.read_store(true)?;
-    store.conflict().iter().for_each(|it| say(&format!("warning: {}", it.to_string().trim_end())));
+    store.conflict().iter().for_each(|it| print_message(&format!("warning: {}", it.to_string().trim_end())));
     if store.history().is_empty() {
         // If the history is empty because a node does not respond, report that instead.
         setup.connect(false)?;
@@ -53,7 +53,7 @@ pub fn show(setup: &Setup, number: Option<u64>, with_secrets: bool, format: Form
     if format == Format::Json {
         print_json(&format!("{:#}\n", json!({"revision": revision.number(), "answers": text})))?;
     } else {
-        say(&revision.describe());
+        print_message(&revision.describe());
         print_script(&text)?;
     }
     Ok(exit::DONE)
@@ -121,7 +121,7 @@ pub fn forget_secrets(setup: &Setup, dry_run: bool) -> Result<u8> {
     crate::run::audit::begin_changes(pair.present().map(|(_, node)| node).filter(|_| !dry_run));
     let numbers: Vec<String> =
         store.forget_secrets(&pair, Forget::SecretsAndComments, dry_run)?.iter().map(u64::to_string).collect();
-    say(&if numbers.is_empty() {
+    print_message(&if numbers.is_empty() {
         "No earlier revision has a replaced secret.".to_owned()
     } else {
         let verb = if dry_run { "would be" } else { "were" };
@@ -155,7 +155,7 @@ pub fn export(setup: &Setup, path: &Path, dry_run: bool) -> Result<u8> {
             ))
             .into());
         }
-        match Stale::judge(settings.clone(), &FileVersion::of(path), &setup.state, store.history()) {
+        match Stale::evaluate(settings.clone(), &FileVersion::of(path), &setup.state, store.history()) {
             Some(stale) => {
                 let (colliding, free): (Vec<_>, Vec<_>) =
                     stale.own_changes().into_iter().partition(|it| stale.collides(it));
@@ -164,7 +164,7 @@ pub fn export(setup: &Setup, path: &Path, dry_run: bool) -> Result<u8> {
                 lost.extend(colliding.iter().chain(&left).map(ToString::to_string));
             }
             None if is_complete => {
-                say(&format!("{name} has everything of revision {} already.", head.number()));
+                print_message(&format!("{name} has everything of revision {} already.", head.number()));
                 return if dry_run { Ok(()) } else { proposal::note_seen(&setup.state, FileVersion::of(path), head) }
                     .map(|()| exit::DONE);
             }
@@ -172,24 +172,24 @@ pub fn export(setup: &Setup, path: &Path, dry_run: bool) -> Result<u8> {
         }
     }
     if dry_run {
-        say(&format!("{name} would get revision {}.", head.number()));
+        print_message(&format!("{name} would get revision {}.", head.number()));
     } else {
         if !lost.is_empty() {
-            say(&format!("{name} is kept as {}", export::keep_old(path)?.display()));
+            print_message(&format!("{name} is kept as {}", export::save_old_copy(path)?.display()));
         }
         export::write(path, &wanted, &|text| {
-            say(&text);
+            print_message(&text);
             Ok(())
         })?;
         proposal::note_seen(&setup.state, FileVersion::of(path), head)?;
-        say(&format!(
+        print_message(&format!(
             "{name} has revision {} now. It holds the pair's passwords, or names files that do.",
             head.number()
         ));
     }
     list("Your own changes in it, which are not installed yet:", &stored.settings().changes(&wanted.settings()));
     if !lost.is_empty() {
-        say(&format!(
+        print_message(&format!(
             "Your changes that could not be carried over; make them again if you want them:\n  {}",
             lost.join("\n  ")
         ));
@@ -207,7 +207,7 @@ fn logins(setup: &Setup, stored: &Document) -> Settings {
 
 fn list(head: &str, changes: &[Change<'_>]) {
     if !changes.is_empty() {
-        say(&format!("{head}{}", changes.iter().map(|change| format!("\n  {change}")).collect::<String>()));
+        print_message(&format!("{head}{}", changes.iter().map(|change| format!("\n  {change}")).collect::<String>()));
     }
 }
 
@@ -228,14 +228,14 @@ pub fn edit(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         .is_some_and(|head| head.document().masked().as_bytes() == std::fs::read(&draft).unwrap_or_default());
     let is_edited = std::fs::read(&draft).is_ok_and(|text| text != old.masked().as_bytes());
     if is_edited && !is_stored && !matches!(result, Ok(exit::DONE)) {
-        say(&format!("Your edit is kept in {}.", draft.keep()?.display()));
+        print_message(&format!("Your edit is kept in {}.", draft.keep()?.display()));
     }
     result
 }
 
 fn edit_draft(setup: &Setup, old: &Document, draft: &Path, options: &Options<'_>) -> Result<u8> {
     let ask = |question: &str, default: bool| {
-        let theme = Theme::new(Style::here());
+        let theme = Theme::new(Style::detect());
         Confirm::with_theme(&theme).with_prompt(question).default(default).interact_on(&Term::stderr())
     };
     let is_terminal = std::io::stdin().is_terminal();
@@ -243,14 +243,14 @@ fn edit_draft(setup: &Setup, old: &Document, draft: &Path, options: &Options<'_>
         interactive::edit(draft)?;
         let text = load::read(draft)?.0;
         if text == old.masked() {
-            say("Nothing was changed.");
+            print_message("Nothing was changed.");
             return Ok(exit::DONE);
         }
         let unmasked = old.unmask(&text).map_err(|error| WrongUsage(format!("{error:#}")).into());
         match unmasked.and_then(|text| setup.edited(&text, None)) {
             Ok(next) => break next,
             Err(error) if is_terminal => {
-                say(format!("{error:#}").trim_end());
+                print_message(format!("{error:#}").trim_end());
                 if !ask("Edit it again?", true)? {
                     return Ok(exit::ANSWERS);
                 }

@@ -14,7 +14,7 @@ pub fn without_proof(cluster: &str) -> Result<bool> {
     if !std::io::IsTerminal::is_terminal(&std::io::stdin()) {
         return Ok(true);
     }
-    super::say(&format!(
+    super::print_message(&format!(
         "Without the proof, it is unknown whether a lost node of {cluster} can be switched off. If it can't, its VMs may run \
          twice, or not at all. `hapair status` will keep reporting this."
     ));
@@ -39,17 +39,17 @@ pub fn by_name(whose: &str, name: &str, other: Option<&str>, confirm: Option<&st
         if word == name || Some(word) == other {
             return Ok(true);
         }
-        super::say(&format!("hapair: --confirm {word}: the name of {whose} is {name}; nothing was changed"));
+        super::print_message(&format!("hapair: --confirm {word}: the name of {whose} is {name}; nothing was changed"));
         return Ok(false);
     }
     if !std::io::IsTerminal::is_terminal(&std::io::stdin()) {
-        super::say(&format!(
+        super::print_message(&format!(
             "hapair: there is no terminal to ask on; consent with --confirm {name}; nothing was changed"
         ));
         return Ok(false);
     }
-    super::say(&format!("{question}:"));
-    let word: String = Input::with_theme(&Theme::new(Style::here()))
+    super::print_message(&format!("{question}:"));
+    let word: String = Input::with_theme(&Theme::new(Style::detect()))
         .report(false)
         .allow_empty(true)
         .interact_on(&Term::stderr())
@@ -57,6 +57,6 @@ pub fn by_name(whose: &str, name: &str, other: Option<&str>, confirm: Option<&st
     if word.trim() == name || Some(word.trim()) == other {
         return Ok(true);
     }
-    super::say(&format!("That is not the name of {whose}; nothing was changed."));
+    super::print_message(&format!("That is not the name of {whose}; nothing was changed."));
     Ok(false)
 }

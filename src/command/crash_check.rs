@@ -11,9 +11,9 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::operation::Options;
-use super::say;
+use super::print_message;
+use crate::diagnosis::timeline::journal;
 use crate::exit;
-use crate::judge::timeline::journal;
 use crate::node::Transport as _;
 use crate::node::local::Local;
 use crate::pair::crashes::{PER_NODE, PERIOD};
@@ -52,20 +52,20 @@ pub fn run(open: impl FnOnce() -> Result<Setup>) -> Result<()> {
     // Ignore VMs with an ISO attached: an installer may power off when it is done.
     crashes.retain(|(_, name)| setup.answers.vm(name).is_some_and(|vm| vm.provisioning.iso.is_empty()));
     for (time, vm) in crashes {
-        if note(Path::new("/"), &vm, time.as_second())? {
+        if record_crash(Path::new("/"), &vm, time.as_second())? {
             record.leaving.insert(vm, time);
         }
     }
     let peer = setup.local().context("this machine is not a node")?.peer();
     let (name, cancel) = (setup.answers.names()[peer], Cancel::listen()?);
     record.leaving.retain(|vm, _| {
-        say(&format!("{vm} keeps crashing here, so {name} is tried"));
+        print_message(&format!("{vm} keeps crashing here, so {name} is tried"));
         let options = Options::new(&cancel, format!("hapair vm move {vm} {name}"));
         // A move that has started is not retried, because each failed move restarts the guest.
         let moved = crate::run::audit::during(&["vm", "move", vm, name], || {
             super::vm::run(&setup, vm, &VmOperation::Move(peer), &options)
         });
-        !matches!(moved.inspect_err(|why| say(&format!("{why:#}"))), Ok(exit::DONE | exit::STEP_FAILED))
+        !matches!(moved.inspect_err(|why| print_message(&format!("{why:#}"))), Ok(exit::DONE | exit::STEP_FAILED))
     });
     record.save()
 }
@@ -78,7 +78,7 @@ impl Record {
 }
 
 /// Adds a crash to the VM's note (docs/node-record.md). Returns whether the VM should move to the peer.
-fn note(root: &Path, vm: &str, time: i64) -> Result<bool> {
+fn record_crash(root: &Path, vm: &str, time: i64) -> Result<bool> {
     // A drill or `vm stop --force` killed the guest, so this is not a crash.
     if fs::remove_file(root.join(format!("run/hapair/killed-{vm}"))).is_ok() {
         return Ok(false);
@@ -103,7 +103,7 @@ mod tests {
         for folder in ["run/hapair", "var/lib/hapair"] {
             fs::create_dir_all(path(folder)).unwrap();
         }
-        let crash = |time: i64| note(root.path(), "web", time).unwrap();
+        let crash = |time: i64| record_crash(root.path(), "web", time).unwrap();
         assert_eq!([100, 3000, 4000].map(crash), [false; 3]);
         fs::write(path("run/hapair/killed-web"), "").unwrap();
         assert_eq!([4100, 4200, 4300].map(crash), [false, true, false]);

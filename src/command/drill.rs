@@ -10,17 +10,17 @@ use anyhow::Result;
 use super::operation::{self, Consent, Runner};
 use super::status::Drift;
 use crate::answers::Layout;
+use crate::diagnosis::status::ClusterStatus;
 use crate::drill::capabilities::Capabilities;
 use crate::drill::guest::{self, mirrored::Counter};
 use crate::drill::injector::FaultInjector;
 use crate::drill::mirror::Mirror;
 use crate::drill::page::{self, Head};
-use crate::drill::run::{Drill, Stop, mends};
+use crate::drill::run::{Drill, Stop, remedies};
 use crate::drill::stage::ScenarioContext;
-use crate::drill::unfinished::Unfinished;
+use crate::drill::unfinished::UnfinishedDrill;
 use crate::drill::watch::Watch;
 use crate::exit;
-use crate::judge::status::ClusterStatus;
 use crate::node::{At, Pair};
 use crate::pair::facts::Facts;
 use crate::run::atomic;
@@ -28,7 +28,7 @@ use crate::run::engine::Ended;
 use crate::run::event::{Event, StepName};
 use crate::run::failure::{Failure, refused, unreachable};
 use crate::run::log::Log;
-use crate::run::outcome::part::asked;
+use crate::run::outcome::part::selected;
 use crate::run::outcome::{Outcome, Part, Verdict};
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
@@ -55,11 +55,11 @@ pub struct Options<'a> {
 pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     check_report_path(options.report.as_deref())?;
     check_observer(setup)?;
-    on(setup, &|| setup.connect(!options.run.dry_run), options)
+    run_with(setup, &|| setup.connect(!options.run.dry_run), options)
 }
 
 /// Like [`run`], over the connections that `connect` makes.
-pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'_>) -> Result<u8> {
+pub fn run_with(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::begin(setup, "drill", &options.run)?;
     let (session, _) = runner.survey_on(connect()?)?;
     let (pair, survey) = (&session.pair, &session.survey);
@@ -68,26 +68,26 @@ pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'
             format!("a drill needs Corosync and Pacemaker; {} has {}", survey.platform.id, survey.platform.messaging);
         return Err(refused(None, what, "drills are not available on this platform").into());
     }
-    let mut kept = Unfinished::load(&setup.state)?.unwrap_or_default();
+    let mut kept = UnfinishedDrill::load(&setup.state)?.unwrap_or_default();
     let mirrored = setup.answers.storage.layout == Layout::DrbdPerVm;
-    let parts = asked(options.only, mirrored);
+    let parts = selected(options.only, mirrored);
     let counter = mirrored.then(|| Counter::new(setup, survey)).transpose()?;
     let mirrors = counter.as_ref().map_or_else(|| vec![Mirror::shared(&setup.answers)], |own| own.mirrors.clone());
     // Retry the parts that were skipped earlier: they may be possible by now.
     kept.outcomes.retain(|outcome| parts.contains(&outcome.part) && !matches!(outcome.verdict, Verdict::Skipped(_)));
-    let status = ClusterStatus::look(&setup.answers, pair);
+    let status = ClusterStatus::query(&setup.answers, pair);
     // An unfinished part must be undone before the pair's health can be evaluated. Until then, the capabilities are
     // derived from the answers.
     let capabilities = if kept.running.is_none() {
         check_healthy(setup, pair, &status)?;
         Capabilities::new(&setup.answers, &status)
     } else {
-        Capabilities::once_mended(&setup.answers, &status)
+        Capabilities::after_repair(&setup.answers, &status)
     };
     let harms = kept.running.is_some() || parts.iter().any(|part| capabilities.refuse(*part).is_none());
     let preview = announcement(setup, &status, &capabilities, &mirrors, &parts, &kept, &*options.hand.borrow());
     if !options.run.dry_run {
-        super::say(&preview);
+        super::print_message(&preview);
         let consequences = format!("The drill interrupts the VMs of {} repeatedly.", setup.answers.cluster);
         if harms && !runner.confirm(&Consent::cluster(setup, &consequences))? {
             return Ok(exit::USAGE);
@@ -100,7 +100,7 @@ pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'
         }
         return Ok(exit::DONE);
     };
-    let emit = |event: &Event| log.say(event);
+    let emit = |event: &Event| log.report(event);
     emit(&started(setup, &parts))?;
     for (at, facts) in At::BOTH.into_iter().zip(&survey.facts) {
         emit(&Event::NodeReached { node: pair.at(at).name.clone(), summary: facts.summary() })?;
@@ -129,7 +129,7 @@ pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'
     };
     let ended = claim.during(options.run.cancel, || {
         claim.take()?;
-        watch.during(|| work(&mut drill, &parts, &mut kept, harms))
+        watch.during(|| run_parts(&mut drill, &parts, &mut kept, harms))
     })?;
     if let Some(path) = &options.report {
         let drbd = |facts: &Facts| facts.kernel.drbd.as_ref().map(|version| format!(", DRBD {version}"));
@@ -148,15 +148,15 @@ pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'
 
 /// Undoes what an earlier drill left, runs all parts and removes the counter guest. After Ctrl-C, undoes as much as
 /// possible.
-fn work(drill: &mut Drill<'_>, parts: &[Part], kept: &mut Unfinished, harms: bool) -> Result<(), Stop> {
+fn run_parts(drill: &mut Drill<'_>, parts: &[Part], kept: &mut UnfinishedDrill, harms: bool) -> Result<(), Stop> {
     match undo_earlier(drill, kept).and_then(|()| drill.all(parts, kept)) {
         Ok(()) if !harms => Ok(()),
         Ok(()) => drill.remove_guest(),
         Err(stop) => {
-            match drill.leave() {
+            match drill.clean_up() {
                 Ok(()) if matches!(stop, Stop::Interrupted) => {
                     kept.running = None;
-                    kept.keep(&drill.setup.state)?;
+                    kept.save(&drill.setup.state)?;
                 }
                 Ok(()) => {}
                 // The original error is returned below. The next run undoes the rest.
@@ -173,12 +173,12 @@ fn work(drill: &mut Drill<'_>, parts: &[Part], kept: &mut Unfinished, harms: boo
 }
 
 /// Undoes what an earlier drill left, and then runs the health check that had to be postponed.
-fn undo_earlier(drill: &mut Drill<'_>, kept: &mut Unfinished) -> Result<(), Stop> {
+fn undo_earlier(drill: &mut Drill<'_>, kept: &mut UnfinishedDrill) -> Result<(), Stop> {
     if kept.running.is_none() {
         return Ok(());
     }
     drill.restore(kept)?;
-    Ok(check_healthy(drill.setup, drill.pair, &ClusterStatus::look(&drill.setup.answers, drill.pair))?)
+    Ok(check_healthy(drill.setup, drill.pair, &ClusterStatus::query(&drill.setup.answers, drill.pair))?)
 }
 
 /// Reports the end of a drill, and returns the exit code.
@@ -187,7 +187,7 @@ fn finish(
     options: &Options<'_>,
     log: &Log,
     ended: Result<(), Stop>,
-    kept: &Unfinished,
+    kept: &UnfinishedDrill,
     parts: &[Part],
     began: Instant,
 ) -> Result<u8> {
@@ -196,12 +196,12 @@ fn finish(
         Err(Stop::Interrupted) => {
             let step = parts.iter().find(|part| !kept.outcomes.iter().any(|outcome| outcome.part == **part));
             let step = step.map_or_else(|| "drill".to_owned(), ToString::to_string);
-            log.say(&Event::Interrupted { step, resume: options.run.resume.clone() })?;
+            log.report(&Event::Interrupted { step, resume: options.run.resume.clone() })?;
             Some(exit::INTERRUPTED)
         }
         Err(Stop::Failed(mut failure)) => {
             failure.resume.get_or_insert_with(|| options.run.resume.clone());
-            log.say(&Event::Failed((*failure).clone()))?;
+            log.report(&Event::Failed((*failure).clone()))?;
             Some(failure.exit)
         }
         Err(Stop::Error(error)) => return Err(error),
@@ -209,9 +209,9 @@ fn finish(
     let whole = parts.len() == kept.outcomes.len();
     let passed = code.is_none() && whole && kept.outcomes.iter().all(Outcome::passed);
     if code.is_none() {
-        Unfinished::over(&setup.state)?;
+        UnfinishedDrill::remove(&setup.state)?;
     }
-    log.say(&Event::DrillDone {
+    log.report(&Event::DrillDone {
         passed,
         seconds: began.elapsed().as_secs_f64(),
         parts: kept.outcomes.clone(),
@@ -251,16 +251,16 @@ fn check_healthy(setup: &Setup, pair: &Pair, status: &ClusterStatus) -> Result<(
             return Err(unreachable(&pair.at(at).name, why));
         }
     }
-    if !status.troubles.is_empty() {
-        let what: Vec<&str> = status.troubles.iter().map(|trouble| trouble.what.as_str()).collect();
+    if !status.problems.is_empty() {
+        let what: Vec<&str> = status.problems.iter().map(|problem| problem.what.as_str()).collect();
         let what = format!("the pair is not healthy, and a drill would make it worse: {}", what.join("; "));
-        return Err(refused(None, what, &format!("hapair status; {}", mends(&status.troubles))));
+        return Err(refused(None, what, &format!("hapair status; {}", remedies(&status.problems))));
     }
     if let Some(vm) = status.vms.iter().find(|vm| vm.to_stop) {
         let what = format!("{} is stopped, and a drill checks that every VM comes back", vm.name);
         return Err(refused(None, what, &format!("hapair vm start {}", vm.name)));
     }
-    if let Drift::Found(found) = Drift::look(setup, pair)
+    if let Drift::Found(found) = Drift::query(setup, pair)
         && !found.is_empty()
     {
         let what = format!("the pair differs from the answers: {}", found.join("; "));
@@ -276,7 +276,7 @@ fn announcement(
     capabilities: &Capabilities,
     mirrors: &[Mirror],
     parts: &[Part],
-    kept: &Unfinished,
+    kept: &UnfinishedDrill,
     hand: &dyn FaultInjector,
 ) -> String {
     let answers = &setup.answers;
@@ -312,13 +312,13 @@ fn announcement(
                 text.push_str(&format!("  {plug}\n"));
             }
             for migration in stage.migrations {
-                text.push_str(&format!("  {}\n", migration.typed(answers)));
+                text.push_str(&format!("  {}\n", migration.command_line(answers)));
             }
             for order in stage.orders {
                 text.push_str(&format!("  {}: {}\n", answers.nodes[order.at].name, order.typed));
             }
         }
-        text.push_str(&format!("  then: {}\n", part.restored()));
+        text.push_str(&format!("  then: {}\n", part.recovery_description()));
         if *part == Part::Migrate && !capabilities.live {
             text.push_str("  not live: the VMs are stopped and started again\n");
         }

@@ -4,9 +4,9 @@ use anyhow::Result;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use super::{print, print_json, say};
+use super::{print, print_json, print_message};
+use crate::diagnosis::timeline::{self, Cause, Event, Outage, journal};
 use crate::exit::WrongUsage;
-use crate::judge::timeline::{self, Cause, Event, Outage, journal};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, DRILL_COUNTER};
 use crate::pair::health::cluster_view;
@@ -15,7 +15,7 @@ use crate::run::setup::Setup;
 use crate::ui::report::{Format, words};
 
 /// Temporary cluster resources that are not VMs.
-const NO_VMS: [&str; 3] = ["watchdog", "stonith-ssh", DRILL_COUNTER];
+const NON_VM_RESOURCES: [&str; 3] = ["watchdog", "stonith-ssh", DRILL_COUNTER];
 
 /// Prints the events of the last `days` days. With `vm`, leaves out the events of other VMs. One reachable node is
 /// enough.
@@ -37,10 +37,10 @@ pub fn run(setup: &Setup, vm: Option<&str>, days: u16, format: Format) -> Result
         return print_json(&format!("{:#}\n", json!({"events": events, "unreachable": away})));
     }
     for node in away {
-        say(&format!("warning: {node} can't be reached; what only its journal has is missing"));
+        print_message(&format!("warning: {node} can't be reached; what only its journal has is missing"));
     }
     if events.is_empty() {
-        say("The nodes' journals have no event in that time; --days looks further back.");
+        print_message("The nodes' journals have no event in that time; --days looks further back.");
     }
     print(&events.iter().map(|event| describe(event).join("  ") + "\n").collect::<String>())
 }
@@ -52,7 +52,7 @@ fn days_ago(days: u16) -> Timestamp {
 /// Returns all events in the journals and at least `days` days of the audit logs, oldest first, and the name of the
 /// unreachable node, if any. Fails like [`run`].
 pub fn query(setup: &Setup, days: u16) -> Result<(Vec<Event>, Vec<&str>)> {
-    let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
+    let (answers, pair) = (&setup.answers, setup.connect_available_read_only()?);
     let reads = [journal::reads(days_ago(days.saturating_add(1))), vec![("cluster", Cmd::read(CRM_MON))]].concat();
     let replies = At::both(|at| pair.at(at).read_named(reads.clone()));
     let mut away = Vec::new();
@@ -73,7 +73,7 @@ pub fn query(setup: &Setup, days: u16) -> Result<(Vec<Event>, Vec<&str>)> {
     let others: Vec<&str> =
         view.iter().flat_map(|it| &it.resources).filter(|it| !it.is_vm()).map(|it| it.id.as_str()).collect();
     // Decide by exclusion, so that a VM that has since been removed still counts as a VM.
-    let is_other = |id: &str| others.contains(&id) || id.starts_with("fence-") || NO_VMS.contains(&id);
+    let is_other = |id: &str| others.contains(&id) || id.starts_with("fence-") || NON_VM_RESOURCES.contains(&id);
     let is_vm = |id: &str| answers.vm(id).is_some() || view.is_some() && !is_other(id);
     let events = timeline::events(answers.names(), replies.each_ref().map(|it| it.as_ref().ok()), is_vm);
     Ok((events, away))

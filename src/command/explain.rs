@@ -23,7 +23,7 @@ use crate::run::setup::Setup;
 /// made from the answers.
 pub fn page(mut setup: Setup, id: &str) -> Result<String> {
     if let Err(unknown) = known(&setup.catalog, id) {
-        let library = Library::load(setup.places.steps_dir.as_deref())?;
+        let library = Library::load(setup.global_options.steps_dir.as_deref())?;
         if !library.names().contains(&id) {
             return Err(WrongUsage(format!("{unknown}; the operations are {}", library.names().join(", "))).into());
         }
@@ -76,7 +76,7 @@ fn render(setup: &Setup, id: &str) -> Result<String> {
     let back = undo::plan(&plan, Some(id), &names, &undo::as_installed(&plan, &names)).plan;
     let back = back.steps.iter().find(|step| step.step.id == id).map(|step| titles(&step.actions, &names));
     let mut left: Vec<String> = Vec::new();
-    for sentence in planned.actions.iter().filter_map(|action| action.any()?.left()) {
+    for sentence in planned.actions.iter().filter_map(|action| action.any()?.left_after_undo()) {
         if !left.contains(&sentence) {
             left.push(sentence);
         }

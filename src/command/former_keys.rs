@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use anyhow::{Result, ensure};
 use sha2::{Digest as _, Sha256};
 
-use super::say;
-use crate::features::witness::transport::UNREACHED;
+use super::print_message;
+use crate::features::witness::transport::UNREACHABLE;
 use crate::node::{At, Cmd, Node, Output};
 use crate::plan::action::file::backup_name;
 use crate::run::failure::{failed, unreachable};
@@ -37,7 +37,7 @@ pub(super) fn revoke(setup: &Setup, at: At) -> Result<()> {
     // file.
     if setup.answers.witness.is_some() {
         match exec(first, &content(AUTHORIZED).on_witness())? {
-            lost if lost.code == UNREACHED => say(&format!(
+            lost if lost.code == UNREACHABLE => print_message(&format!(
                 "warning: {}; if its {AUTHORIZED} has a former key of {}, remove that line",
                 lost.errors().trim(),
                 own.name
@@ -48,14 +48,14 @@ pub(super) fn revoke(setup: &Setup, at: At) -> Result<()> {
                 there.extend(former.iter().filter(|key| text.contains(**key)));
                 if !there.is_empty() {
                     output(first, &removal(&there).on_witness())?;
-                    say(&format!("The witness no longer accepts the former SSH keys of {}.", own.name));
+                    print_message(&format!("The witness no longer accepts the former SSH keys of {}.", own.name));
                 }
             }
         }
     }
     if !former.is_empty() {
         output(peer, &removal(&former))?;
-        say(&format!("{} no longer accepts the former SSH keys of {}.", peer.name, own.name));
+        print_message(&format!("{} no longer accepts the former SSH keys of {}.", peer.name, own.name));
     }
     Ok(())
 }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use serde::{Deserialize, Serialize};
 
-use super::say;
+use super::print_message;
 use crate::answers::OnHang;
 use crate::node::local::Local;
 use crate::node::{Cmd, Output, Transport};
@@ -56,7 +56,7 @@ pub fn run(awaited: Option<&str>) -> Result<()> {
     let Some(vm) = awaited else { return host.check_all(&table.guests) };
     if let Some(guest) = table.guests.iter().find(|guest| guest.vm == vm && guest.is_awaited) {
         let began = Instant::now();
-        while !host.answers(guest) && began.elapsed() < LONGEST_WAIT {
+        while !host.responds(guest) && began.elapsed() < LONGEST_WAIT {
             std::thread::sleep(Duration::from_secs(2));
         }
     }
@@ -76,7 +76,7 @@ impl Host<'_> {
     }
 
     fn check(&self, guest: &Guest) -> Result<()> {
-        let (record_path, hung_path) = (self.note("check", guest), self.note("hung", guest));
+        let (record_path, hung_path) = (self.note_path("check", guest), self.note_path("hung", guest));
         let Some(instance) = self.instance(&guest.vm) else {
             // Usually neither file exists.
             let _ = [record_path, hung_path].map(fs::remove_file);
@@ -89,7 +89,7 @@ impl Host<'_> {
             silent_since: now,
             ..Record::default()
         });
-        if self.answers(guest) {
+        if self.responds(guest) {
             (record.silent_since, record.has_answered) = (now, true);
         } else if self.has_disk(guest, |disk| disk.is_suspended) {
             record.excused_at = now;
@@ -108,13 +108,16 @@ impl Host<'_> {
         // The guest may have been migrated or restarted while the cluster was queried.
         let is_same = || self.instance(&guest.vm).as_ref() == Some(&instance);
         if guest.check.on_hang == OnHang::Restart && is_to_blame && self.would_be_restarted(&guest.vm) && is_same() {
-            say(&format!("{} has not answered for {silence} s ({}): cutting its power", guest.vm, guest.check.target));
+            print_message(&format!(
+                "{} has not answered for {silence} s ({}): cutting its power",
+                guest.vm, guest.check.target
+            ));
             self.cut_power(&guest.vm)?;
         }
         Ok(())
     }
 
-    fn note(&self, kind: &str, guest: &Guest) -> PathBuf {
+    fn note_path(&self, kind: &str, guest: &Guest) -> PathBuf {
         self.root.join(format!("run/hapair/{kind}-{}", guest.vm))
     }
 
@@ -145,7 +148,7 @@ impl Host<'_> {
         Some(self.read(&format!("run/libvirt/qemu/{vm}.pid"))?.trim().to_owned())
     }
 
-    fn answers(&self, guest: &Guest) -> bool {
+    fn responds(&self, guest: &Guest) -> bool {
         if guest.check.target == "agent" {
             let seconds = ANSWER_WITHIN.as_secs().to_string();
             let ping = ["qemu-agent-command", &guest.vm, "--timeout", &seconds, r#"{"execute":"guest-ping"}"#];
@@ -157,7 +160,9 @@ impl Host<'_> {
 
     fn has_disk(&self, guest: &Guest, test: impl Fn(&drbd::Device) -> bool) -> bool {
         let devices = drbd::proc(&self.read("proc/drbd").unwrap_or_default()).devices;
-        devices.iter().any(|device| device.minor.is_some_and(|it| it % drbd::VOLUMES == guest.minor) && test(device))
+        devices
+            .iter()
+            .any(|device| device.minor.is_some_and(|it| it % drbd::VOLUME_MINOR_STEP == guest.minor) && test(device))
     }
 
     /// Whether the cluster would restart the guest after a power-off. An unmanaged guest would stay off, and a guest
@@ -165,7 +170,7 @@ impl Host<'_> {
     fn would_be_restarted(&self, vm: &str) -> bool {
         let view = self.succeeds(&Cmd::read(cluster::CRM_MON)).and_then(|output| health::cluster_view(&output).ok());
         let resource = view.iter().flat_map(|view| &view.resources).find(|resource| resource.id == vm);
-        resource.is_some_and(|it| it.managed && it.role == "Started" && !it.is_to_stop())
+        resource.is_some_and(|it| it.managed && it.role == "Started" && !it.is_target_stopped())
     }
 
     fn cut_power(&self, vm: &str) -> Result<()> {

@@ -13,5 +13,5 @@ pub fn may_ignore_live(ignore: &[String], checks: &[&str]) -> Result<(), WrongUs
 
 /// Accepts only names of preflight checks that can be ignored.
 pub fn may_ignore(names: &[String]) -> anyhow::Result<()> {
-    crate::judge::preflight::checks::may_ignore(names).map_err(|why| WrongUsage(why).into())
+    crate::diagnosis::preflight::checks::may_ignore(names).map_err(|why| WrongUsage(why).into())
 }

@@ -7,10 +7,10 @@ use crate::command::answers_file::with_disk;
 use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::command::plan::NOTHING_TO_DO;
 use crate::command::{alone, first_login, readdress, step};
+use crate::diagnosis::preflight;
 use crate::exit;
-use crate::judge::preflight;
 use crate::node::At;
-use crate::pair::guest::taken;
+use crate::pair::guest::imported;
 use crate::pair::unfinished::ADDRESSES;
 use crate::plan::action::Action;
 use crate::plan::action::own_program::OwnProgram;
@@ -132,8 +132,8 @@ impl Pass {
 
 fn attempt(setup: &Setup, run: &Run<'_>, may_prepare: bool) -> Result<Pass> {
     let runner = Runner::begin(setup, &run.command, &run.options)?;
-    let Some(log) = runner.show() else { return go(setup, run, &runner, may_prepare) };
-    let error = match go(setup, run, &runner, may_prepare) {
+    let Some(log) = runner.show() else { return run_pass(setup, run, &runner, may_prepare) };
+    let error = match run_pass(setup, run, &runner, may_prepare) {
         Ok(pass) => return Ok(pass),
         Err(error) => error,
     };
@@ -141,7 +141,7 @@ fn attempt(setup: &Setup, run: &Run<'_>, may_prepare: bool) -> Result<Pass> {
     // The engine reports its own failures. Failures from before the engine started have no step.
     if failure.step.is_none() {
         failure.resume.get_or_insert_with(|| run.options.retry.as_ref().unwrap_or(&run.options.resume).clone());
-        log.say(&Event::Failed(failure.clone()))?;
+        log.report(&Event::Failed(failure.clone()))?;
     }
     Ok(Pass::Ended(failure.exit))
 }
@@ -160,7 +160,7 @@ fn prepare(session: &Session<'_>, runner: &Runner<'_>, whole: &Plan) -> Result<P
     Ok(if code == exit::DONE { Pass::Prepared } else { Pass::Ended(code) })
 }
 
-fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> Result<Pass> {
+fn run_pass(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> Result<Pass> {
     // What the answers alone rule out is refused before any node is contacted.
     if let Some(why) = setup.answers.refusals().first() {
         return Err(refused(None, why.clone(), "change `fencing` in the answers file").into());
@@ -178,7 +178,7 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
     let (mut plan, taken) = runner.install_plan(&session)?;
     let is_daily = session.lost().is_some() || run.extent == Extent::CatchUp;
     if is_daily {
-        plan = plan::alone::daily_part(&plan);
+        plan = plan::alone::day_to_day_part(&plan);
     } else if may_prepare && preflight::preparation::is_due(&setup.answers, &survey.facts) {
         return prepare(&session, runner, &plan);
     }
@@ -191,7 +191,7 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
     }
     let continues_on = setup.local().filter(|_| run.continue_after_reboot);
     let warn = |text: String| match runner.show() {
-        Some(log) if setup.told.iter().any(|told| text.contains(told)) => log.keep_note(text),
+        Some(log) if setup.told.iter().any(|told| text.contains(told)) => log.record_note(text),
         _ => runner.note(text),
     };
     let new: Vec<&Vm> = setup.answers.vms.iter().filter(|vm| !survey.found.defined.contains(&vm.name)).collect();
@@ -204,7 +204,7 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
     operation.preflight = Some(Box::new(|| {
         if let Some(log) = runner.show() {
             for (at, node) in pair.present() {
-                log.say(&Event::NodeReached { node: node.name.clone(), summary: survey.facts[at].summary() })?;
+                log.report(&Event::NodeReached { node: node.name.clone(), summary: survey.facts[at].summary() })?;
             }
         }
         for text in settled.into_iter().chain(taken).chain(notes(setup, survey, &history)) {
@@ -225,17 +225,17 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
         Ok(())
     }));
     if continues_on.is_some() {
-        operation.continuation = Some(continuation::order(&continuation::unit()?));
+        operation.continuation = Some(continuation::install_command(&continuation::unit()?));
     }
     operation.summary = Box::new(|changed| {
         if changed > 0 {
-            learn(&session)?;
+            save_node_records(&session)?;
         }
         let mut lines = summary(setup, &survey.platform.messaging, changed, single || is_daily || run.is_part_of_join);
         lines.extend(without_program(&session, &program));
         let is_new = |vm: &&Vm| is_continued || !survey.found.defined.contains(&vm.name);
         for vm in setup.answers.vms.iter().filter(is_new).filter(|_| changed > 0 && !single) {
-            measure::forget_downloads(vm);
+            measure::delete_unverified_downloads(vm);
             lines.extend(first_login::advice(setup, vm).iter().flat_map(|text| text.lines().map(str::to_owned)));
         }
         Ok(lines)
@@ -271,7 +271,7 @@ fn without_program(session: &Session<'_>, program: &Plan) -> Vec<String> {
     let Some(action) = program.steps.first().and_then(|step| step.actions.first()?.any()) else { return Vec::new() };
     let lacks = At::both(|at| {
         let node = session.pair.at(at);
-        let (why, has_older) = OwnProgram::unfit(&node.exec(action.reads(at).first()?).ok()?)?;
+        let (why, has_older) = OwnProgram::incompatibility(&node.exec(action.reads(at).first()?).ok()?)?;
         let missing = match (has_older, &session.setup.answers.alerts) {
             (true, _) => "It keeps its older one",
             (false, Some(_)) => "It has no command hapair, and can't send alerts",
@@ -286,12 +286,13 @@ fn without_program(session: &Session<'_>, program: &Plan) -> Vec<String> {
 }
 
 /// Saves the nodes' records to the state folder after a run, in case a node loses its record.
-fn learn(session: &Session<'_>) -> Result<()> {
+fn save_node_records(session: &Session<'_>) -> Result<()> {
     let (setup, mut install) = (session.setup, session.install.clone());
     let read = record::read(&setup.answers.storage.resource);
     // If a node does not respond, the next run reads its record.
-    install.learn(&At::both(|at| session.pair.at(at).exec(&read).as_ref().map(record::parse).unwrap_or_default()));
-    install.keep(&setup.state)
+    install
+        .merge_records(&At::both(|at| session.pair.at(at).exec(&read).as_ref().map(record::parse).unwrap_or_default()));
+    install.save(&setup.state)
 }
 
 /// Runs the preflight. Warnings and ignored findings are reported, and so end up in the journal. Errors refuse the run.
@@ -313,23 +314,25 @@ fn check(
     let platforms = setup.platforms(facts);
     // An existing pair needs no measurements, and a second install should take no longer than reading the state.
     let evidence = if part || preflight::is_a_pair(answers, facts) {
-        let guests = preflight::guests::ask(pair, answers, facts).map_err(unanswered(pair))?;
-        preflight::without_asking(answers, facts, &platforms, guests)
+        let guests = preflight::guests::query(pair, answers, facts).map_err(unanswered(pair))?;
+        preflight::evidence_from_facts(answers, facts, &platforms, guests)
     } else {
         warn("preflight: comparing the nodes and testing the link between them".to_owned())?;
         preflight::gather(pair, answers, facts, &platforms, packages).map_err(unanswered(pair))?
     };
     let mut findings = preflight::findings(&evidence);
     if let Some(lost) = session.lost() {
-        preflight::leave_out(&mut findings, answers.names()[lost]);
+        preflight::remove_absent_node_findings(&mut findings, answers.names()[lost]);
     }
-    for finding in preflight::ignored(&mut findings, &setup.ignore) {
+    for finding in preflight::remove_ignored(&mut findings, &setup.ignore) {
         warn(format!("ignored by --ignore {}: {}", finding.name, finding.sentence()))?;
     }
-    for finding in preflight::once(&findings).iter().filter(|finding| !finding.error && is_relevant(finding)) {
+    for finding in
+        preflight::merge_duplicate_warnings(&findings).iter().filter(|finding| !finding.error && is_relevant(finding))
+    {
         warn(format!("{}: {}; {}", finding.name, finding.sentence(), finding.next))?;
     }
-    Ok(preflight::refuse(&findings)?)
+    Ok(preflight::fail_on_errors(&findings)?)
 }
 
 /// The preflight for a run that works on one VM. Every error counts, but the only warnings are those about that VM or about the
@@ -347,7 +350,7 @@ fn notes(setup: &Setup, survey: &Survey, lines: &[journal::Line]) -> Vec<String>
         ));
     }
     for (vm, own) in setup.answers.vms.iter().filter_map(|vm| Some((&vm.name, vm.definition()?))) {
-        let obstacles = taken::read(language(&setup.answers), &own.text).unwrap_or_default().obstacles;
+        let obstacles = imported::read(language(&setup.answers), &own.text).unwrap_or_default().obstacles;
         notes.extend(obstacles.iter().map(|why| format!("{vm} stays as it is, but check {}: {why}", own.path)));
     }
     let is_unknown = |vm: &&String| setup.answers.vm(vm).is_none() && survey.found.defined.contains(*vm);
@@ -410,7 +413,11 @@ fn summary(setup: &Setup, messaging: &str, changed: usize, single: bool) -> Vec<
         return vec![
             format!("{} is ready for VMs. NOTHING IS REDUNDANT until {} has joined.", first.name, second.name),
             format!("To list the guests of another host: {}", setup.command("vm import HOST")),
-            format!("When {} is free: {}, and install again.", second.name, crate::judge::status::single::HOW_TO_JOIN),
+            format!(
+                "When {} is free: {}, and install again.",
+                second.name,
+                crate::diagnosis::status::single::HOW_TO_JOIN
+            ),
         ];
     }
     let vms: Vec<&str> = setup.answers.vms.iter().map(|vm| vm.name.as_str()).collect();
@@ -460,10 +467,10 @@ mod tests {
 
     #[test]
     fn the_end_names_what_was_built_and_what_to_do_next() {
-        let places = GlobalOptions { state_dir: Some("/s".into()), ..GlobalOptions::default() };
+        let global_options = GlobalOptions { state_dir: Some("/s".into()), ..GlobalOptions::default() };
         let load = |name: &str| {
             let file = Path::new("tests/examples").join(name);
-            Setup::load(&file, places.clone(), crate::answers::load::Secrets::Leave).expect(name)
+            Setup::load(&file, global_options.clone(), crate::answers::load::Secrets::Leave).expect(name)
         };
         let lines = summary(&load("tutorial.yaml"), "corosync", 3, false);
         assert!(

@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::operation::Options;
-use super::{answers_file, say, typed};
+use super::{answers_file, command_line, print_message};
 use crate::exit::WrongUsage;
 use crate::run::cancel::Cancel;
 use crate::run::config::Source;
@@ -28,8 +28,8 @@ pub struct OperationArgs {
 }
 
 /// Finds the source of the answers for a command that needs a pair. Prints the file's path if no option named the file.
-pub fn needed(given: Option<PathBuf>, places: &GlobalOptions, command: &str) -> Result<Source, WrongUsage> {
-    answers_file::find(given, &places.hosts, command, say)
+pub fn needed(given: Option<PathBuf>, global_options: &GlobalOptions, command: &str) -> Result<Source, WrongUsage> {
+    answers_file::find(given, &global_options.hosts, command, print_message)
 }
 
 /// Runs an operation with the options of the command line.
@@ -40,5 +40,5 @@ pub fn operate(
     run: impl FnOnce(&Options<'_>) -> Result<u8>,
 ) -> Result<u8> {
     let cancel = Cancel::listen()?;
-    run(&Options { dry_run: args.dry_run, confirm, format: args.format, ..Options::new(&cancel, typed(source)) })
+    run(&Options { dry_run: args.dry_run, confirm, format: args.format, ..Options::new(&cancel, command_line(source)) })
 }

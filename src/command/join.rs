@@ -5,14 +5,14 @@ use anyhow::{Result, ensure};
 
 use super::operation::sequence::Sequence;
 use super::operation::{Operation, Options, Runner};
-use super::{prove, say};
+use super::{print_message, prove};
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit;
-use crate::judge::status::ClusterStatus;
 use crate::plan::operation::run_id;
 use crate::plan::step::Step;
 use crate::plan::{Plan, PlannedStep, single};
 use crate::run::failure::refused;
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 /// Runs all steps of an install. The flag is true while the join is still in progress.
@@ -25,15 +25,15 @@ pub(super) fn run(setup: &Setup, command: &str, options: &Options<'_>, install: 
     let next = "join with a BMC or another fence agent, and change the fencing afterwards";
     ensure!(answers.witness.is_none() && !answers.fencing.method.needs_watchdog(), refused(None, what, next));
     let proves = !answers.fencing.skip_proof;
-    say(&format!("{second} joins {first}, and gets a copy of each disk. The guests keep running."));
+    print_message(&format!("{second} joins {first}, and gets a copy of each disk. The guests keep running."));
     if proves {
-        say("Each node is then switched off once, after its guests have moved to the other.");
+        print_message("Each node is then switched off once, after its guests have moved to the other.");
     }
     let mut unproved = setup.edited(setup.text()?, None)?;
     unproved.answers.fencing.skip_proof = true;
     Sequence::run(setup, command, &["install"], options, |options| {
         let mut code = exit::DONE;
-        if !prove::is_begun(setup, &ClusterStatus::look(answers, &setup.connect(false)?)) {
+        if !prove::is_begun(setup, &ClusterStatus::query(answers, &setup.connect(false)?)) {
             code = install(&unproved, options, true)?;
         }
         if code == exit::DONE && !options.dry_run && proves {
@@ -52,7 +52,7 @@ pub(super) fn run(setup: &Setup, command: &str, options: &Options<'_>, install: 
 
 fn note_end(setup: &Setup, command: &str, options: &Options<'_>) -> Result<u8> {
     let (runner, [first, second]) = (Runner::begin(setup, command, options)?, setup.answers.names());
-    let session = runner.live(&Setup::connect_even_one, Needs::Both("a join is finished on both nodes"))?;
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Both("a join is finished on both nodes"))?;
     let step = Step { id: "join".to_owned(), title: format!("Finish the join of {second}"), ..Step::default() };
     let plan =
         Plan { steps: vec![PlannedStep { step, skipped: None, actions: vec![single::joined()] }], hash: run_id() };

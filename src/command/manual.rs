@@ -2,7 +2,7 @@
 //! for and to decide. `plan --format sh` and docs/walk-through.md are generated from this.
 //!
 //! The commands, the check before them and the wait after them all come from the action itself, so nothing is
-//! duplicated here. Values that are known only at run time ([`Told`]) are read from the node at that point.
+//! duplicated here. Values that are known only at run time ([`NodeValue`]) are read from the node at that point.
 
 pub mod shell;
 
@@ -10,20 +10,20 @@ use anyhow::Result;
 
 use crate::node::{At, Cmd, quote};
 use crate::plan::action::Action;
-use crate::plan::action::{Order, Scope, Told};
+use crate::plan::action::{NodeValue, Scope, WriteCommand};
 use crate::plan::step::Target;
 use crate::plan::{PlannedAction, PlannedStep};
 
 /// The nodes that an item applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Who {
+pub enum Nodes {
     Both,
     One(At),
 }
 
 /// The instruction of an item.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum What {
+pub enum Instruction {
     /// Run a command.
     Run(Cmd),
     /// Run a command unless a line of shell succeeds.
@@ -38,7 +38,7 @@ pub enum What {
         limit: u64,
     },
     /// Show the output of this query, for the reader to evaluate.
-    Look(Cmd),
+    Query(Cmd),
     /// The question that the reader has to answer, in words.
     Decide(String),
 }
@@ -46,8 +46,8 @@ pub enum What {
 /// An instruction and the nodes that it applies to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Item {
-    pub who: Who,
-    pub what: What,
+    pub who: Nodes,
+    pub what: Instruction,
 }
 
 /// An action of a step: its title and its instructions. Has no items if hapair only reads during the action.
@@ -57,7 +57,7 @@ pub struct Part {
     pub title: String,
     pub items: Vec<Item>,
     /// The placeholders in `items` for values that are read from the nodes at run time.
-    pub told: Vec<Told>,
+    pub told: Vec<NodeValue>,
 }
 
 /// Returns what a step does on a new pair, in order. Fails if an action can't list its commands without querying a
@@ -98,32 +98,35 @@ pub fn part(action: &PlannedAction, nodes: &[At]) -> Result<Part> {
         if let Some(words) = by_hand.decide {
             for at in At::BOTH {
                 part.items.extend(
-                    instance.reads(at).into_iter().map(|read| Item { who: Who::One(at), what: What::Look(read) }),
+                    instance
+                        .reads(at)
+                        .into_iter()
+                        .map(|read| Item { who: Nodes::One(at), what: Instruction::Query(read) }),
                 );
             }
-            part.items.push(Item { who: Who::One(at), what: What::Decide(words) });
+            part.items.push(Item { who: Nodes::One(at), what: Instruction::Decide(words) });
         }
-        part.items.extend(by_hand.orders.into_iter().map(|order| ordered(instance, order)));
-        part.items.extend(waited(instance, at));
+        part.items.extend(by_hand.orders.into_iter().map(|order| write_item(instance, order)));
+        part.items.extend(wait_item(instance, at));
         part.told.extend(by_hand.told);
     }
-    part.items = joined(part.items);
+    part.items = merge_nodes(part.items);
     Ok(part)
 }
 
 /// Turns an action's write command into an item, with the check that may make the command unnecessary.
-pub fn ordered(action: &Action, order: Order) -> Item {
+pub fn write_item(action: &Action, order: WriteCommand) -> Item {
     let what = match action {
-        Action::Command(command) => What::Unless(script(&command.unless), order.cmd),
-        _ => What::Run(order.cmd),
+        Action::Command(command) => Instruction::Unless(script(&command.unless), order.cmd),
+        _ => Instruction::Run(order.cmd),
     };
-    Item { who: Who::One(order.at), what }
+    Item { who: Nodes::One(order.at), what }
 }
 
 /// Returns the wait that follows an action's commands. There is none for actions that are complete when their commands
 /// return, for the link cut (nobody cuts the link by hand), and for the standby check (a pair built by hand has no
 /// cluster yet at that point).
-pub fn waited(action: &Action, at: At) -> Option<Item> {
+pub fn wait_item(action: &Action, at: At) -> Option<Item> {
     if matches!(
         action,
         Action::Service(_) | Action::DrbdRole(_) | Action::Mount(_) | Action::FencingCut(_) | Action::NoStandby(_)
@@ -134,7 +137,10 @@ pub fn waited(action: &Action, at: At) -> Option<Item> {
     let shell = if let Action::Command(command) = action { script(&command.unless) } else { settle.shell };
     // If the action concerns the pair, wait on the first node.
     let at = if action.scope() == Scope::Pair { At::First } else { at };
-    Some(Item { who: Who::One(at), what: What::Wait { what: settle.what, shell, limit: settle.limit.as_secs() } })
+    Some(Item {
+        who: Nodes::One(at),
+        what: Instruction::Wait { what: settle.what, shell, limit: settle.limit.as_secs() },
+    })
 }
 
 /// A command as a line of shell; for `sh -c SCRIPT`, just the script.
@@ -147,21 +153,22 @@ fn script(words: &[String]) -> String {
 
 /// Merges identical items of the two nodes into items for both: the whole lists if they are equal, and otherwise
 /// adjacent items.
-fn joined(items: Vec<Item>) -> Vec<Item> {
-    let of = |at: At| -> Vec<&What> {
-        items.iter().filter(|item| item.who == Who::One(at)).map(|item| &item.what).collect()
+fn merge_nodes(items: Vec<Item>) -> Vec<Item> {
+    let of = |at: At| -> Vec<&Instruction> {
+        items.iter().filter(|item| item.who == Nodes::One(at)).map(|item| &item.what).collect()
     };
     if of(At::First) == of(At::Second) {
-        let first = items.iter().filter(|item| item.who == Who::One(At::First));
-        return first.map(|item| Item { who: Who::Both, what: item.what.clone() }).collect();
+        let first = items.iter().filter(|item| item.who == Nodes::One(At::First));
+        return first.map(|item| Item { who: Nodes::Both, what: item.what.clone() }).collect();
     }
     let mut joined: Vec<Item> = Vec::new();
     for item in items {
         match joined.last_mut() {
             Some(last)
-                if (last.who, item.who) == (Who::One(At::First), Who::One(At::Second)) && last.what == item.what =>
+                if (last.who, item.who) == (Nodes::One(At::First), Nodes::One(At::Second))
+                    && last.what == item.what =>
             {
-                last.who = Who::Both;
+                last.who = Nodes::Both;
             }
             _ => joined.push(item),
         }

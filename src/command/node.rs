@@ -5,16 +5,16 @@ use serde_json::json;
 
 use super::operation::{Operation, Options, Runner, hand_over, node_named};
 use crate::answers::{Answers, Layout, Start};
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::problem::Kind;
 use crate::features::witness::status::Connection;
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::trouble::Kind;
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::mirror::{Mirror, Replica};
 use crate::pair::drbd::{DiskState, Role};
 use crate::plan::operation::Invocation;
 use crate::run::failure::{Failure, refused, unreachable};
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 /// The precondition that each VM can be live-migrated.
@@ -46,9 +46,9 @@ pub enum NodeOperation {
 pub fn run(setup: &Setup, name: &str, request: NodeOperation, options: &Options<'_>) -> Result<u8> {
     let at = node_named(&setup.answers, name)?;
     let (verb, needs) = match request {
-        NodeOperation::Drain => ("drain", Needs::Both("a node is drained only while both are up")),
-        NodeOperation::Resume => ("resume", Needs::Either),
-        NodeOperation::Reboot => ("reboot", Needs::Both("a node is rebooted only while both are up")),
+        NodeOperation::Drain => ("drain", RequiredNodes::Both("a node is drained only while both are up")),
+        NodeOperation::Resume => ("resume", RequiredNodes::Either),
+        NodeOperation::Reboot => ("reboot", RequiredNodes::Both("a node is rebooted only while both are up")),
     };
     if request == NodeOperation::Reboot && setup.local() == Some(at) {
         hand_over::check(setup, at)?;
@@ -57,8 +57,8 @@ pub fn run(setup: &Setup, name: &str, request: NodeOperation, options: &Options<
         }
     }
     let runner = Runner::begin(setup, &format!("node {verb} {name}"), options)?;
-    let session = runner.live(&Setup::connect_even_one, needs)?;
-    let status = ClusterStatus::look(&setup.answers, &session.pair);
+    let session = runner.live(&Setup::connect_available, needs)?;
+    let status = ClusterStatus::query(&setup.answers, &session.pair);
     let (invocation, ignored) = prepare(setup, &status, at, request, &format!("node-{verb}"))?;
     runner.execute(&session, Operation { preview: ignored, ..Operation::load(setup, &invocation)? })
 }
@@ -169,7 +169,7 @@ impl<'a> Preconditions<'a> {
         }
         if let Some(node) = view.node(peer).filter(|node| node.standby || node.maintenance) {
             let next = if node.standby { format!("hapair node resume {peer}") } else { SEE_STATUS.to_owned() };
-            return Err(refused(None, format!("{peer} can't take over: it is in {}", node.word()), &next));
+            return Err(refused(None, format!("{peer} can't take over: it is in {}", node.state_label()), &next));
         }
         for mirror in self.mirrors() {
             let disk = mirror.on(at.peer()).map_or(DiskState::NotUp, Replica::disk);
@@ -188,14 +188,14 @@ impl<'a> Preconditions<'a> {
             }
         }
         let here = || status.vms.iter().filter(|vm| vm.node.as_deref() == Some(name) && !vm.to_stop);
-        let full = status.troubles.iter().find(|trouble| trouble.kind == Kind::PoolFull);
+        let full = status.problems.iter().find(|problem| problem.kind == Kind::PoolFull);
         if let Some(full) = full.filter(|_| here().next().is_some()) {
             return Err(refusal(full.what.clone()));
         }
         let bound = here().filter_map(|vm| Some(format!("{} can't move to {peer}: {}", vm.name, vm.bound.as_ref()?)));
         self.require(LIVE_MIGRATION, &bound.collect::<Vec<_>>(), "such a VM is restarted or stays off")?;
         let short =
-            status.troubles.iter().filter(|it| it.kind == Kind::MemoryShort && it.node.as_deref() == Some(peer));
+            status.problems.iter().filter(|it| it.kind == Kind::MemoryShort && it.node.as_deref() == Some(peer));
         self.require(MEMORY_SHORT, &short.map(|it| it.what.clone()).collect::<Vec<_>>(), "a VM may stay off")?;
         Ok(here().filter(|vm| vm.bound.is_none()).map(|vm| vm.name.as_str()).collect())
     }

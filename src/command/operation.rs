@@ -14,7 +14,7 @@ use anyhow::Result;
 
 use self::locks::RunLocks;
 use self::sequence::Sequence;
-use super::{alone, consent, say};
+use super::{alone, consent, print_message};
 use crate::answers::Answers;
 use crate::exit::{self, WrongUsage};
 use crate::node::{At, Cmd, Pair};
@@ -32,7 +32,7 @@ use crate::run::journal::{Journal, Line};
 use crate::run::lock;
 use crate::run::log::Log;
 use crate::run::record::Install;
-use crate::run::session::{Needs, Session};
+use crate::run::session::{RequiredNodes, Session};
 use crate::run::setup::Setup;
 use crate::ui::report::{self, Format};
 
@@ -156,7 +156,7 @@ impl<'a> Operation<'a> {
 
     /// Loads an operation from its file in `steps/operations`.
     pub(crate) fn load(setup: &'a Setup, invocation: &Invocation) -> Result<Self> {
-        let library = Library::load(setup.places.steps_dir.as_deref())?;
+        let library = Library::load(setup.global_options.steps_dir.as_deref())?;
         let rendered = library.render(invocation, &setup.templates, setup.answers.names())?;
         let consent = rendered.consent.map(|consequences| Consent::cluster(setup, &consequences));
         Ok(Self { sequential: true, consent, ..Self::new(rendered.plan, rendered.summary) })
@@ -204,7 +204,7 @@ impl<'a> Runner<'a> {
     pub(crate) fn show(&self) -> Option<&Log> {
         let log = self.log.as_ref()?;
         if !log.is_shown() {
-            log.show_on(report::choose_here(self.options.format));
+            log.show_on(report::choose_reporter(self.options.format));
         }
         Some(log)
     }
@@ -214,7 +214,7 @@ impl<'a> Runner<'a> {
         if let Some(log) = self.log.as_ref().filter(|log| log.is_shown()) {
             return log.note(text);
         }
-        say(&text);
+        print_message(&text);
         Ok(())
     }
 
@@ -227,7 +227,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Opens a session for daily work, which can proceed while a node is down.
-    pub(crate) fn survey_even_one(&self) -> Result<Session<'a>> {
+    pub(crate) fn survey_allowing_absent(&self) -> Result<Session<'a>> {
         let (session, _) = self.survey_with(&alone::connect)?;
         session.refuse_behind()?;
         session.refuse_other_release()?;
@@ -237,7 +237,7 @@ impl<'a> Runner<'a> {
     /// [`Runner::survey`] for a command that can deal with a node that has not caught up.
     pub(crate) fn survey_with(&self, connect: Connect<'_>) -> Result<(Session<'a>, Vec<String>)> {
         let (mut session, notes) = self.survey_on(connect(self.setup, self.log.is_some())?)?;
-        alone::recall_peer(&mut session)?;
+        alone::fill_in_absent_peer(&mut session)?;
         Ok((session, notes))
     }
 
@@ -245,9 +245,9 @@ impl<'a> Runner<'a> {
     pub(crate) fn survey_on(&self, pair: Pair) -> Result<(Session<'a>, Vec<String>)> {
         let setup = self.setup;
         if let Some(log) = &self.log {
-            return Session::to_change(setup, pair, &log.lines, self.options.cancel, &|text| self.note(text));
+            return Session::for_change(setup, pair, &log.lines, self.options.cancel, &|text| self.note(text));
         }
-        let session = Session::to_look(setup, pair, Depth::Whole)?;
+        let session = Session::for_query(setup, pair, Depth::Whole)?;
         Install::verified(&setup.state, &setup.answers, &session.survey.records)?;
         Ok((session, Vec::new()))
     }
@@ -277,7 +277,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Opens a session on a running pair, one of whose nodes may be down.
-    pub(crate) fn live(&self, connect: Connect<'_>, needs: Needs) -> Result<Session<'a, ()>> {
+    pub(crate) fn live(&self, connect: Connect<'_>, needs: RequiredNodes) -> Result<Session<'a, ()>> {
         let cancel = self.log.as_ref().filter(|_| !self.is_urgent).map(|_| self.options.cancel);
         Session::live(self.setup, connect(self.setup, self.log.is_some())?, needs, cancel, &|text| self.note(text))
     }
@@ -298,12 +298,12 @@ impl<'a> Runner<'a> {
         let Some(log) = &self.log else { return Ok(()) };
         let engine = Engine { memory: session.memory.clone().into(), ..self.engine(&session.pair, log) };
         // A failure without a step counts as not yet reported.
-        Ok(engine.refuse(plan).map_err(|failure| Failure { step: None, ..*failure })?)
+        Ok(engine.check_only(plan).map_err(|failure| Failure { step: None, ..*failure })?)
     }
 
     /// Shows the dry run of an operation whose nodes can't be queried yet.
     pub(crate) fn show_offline(&self, operation: &Operation<'_>) -> Result<u8> {
-        operation.preview.iter().for_each(|preview| say(preview));
+        operation.preview.iter().for_each(|preview| print_message(preview));
         dry_run::show::<()>(self.setup, None, operation, self.options.format)
     }
 
@@ -317,7 +317,7 @@ impl<'a> Runner<'a> {
         });
         operation = operation.without(session.pair.absent());
         if let Some(preview) = &operation.preview {
-            say(preview);
+            print_message(preview);
         }
         let Some(log) = &self.log else {
             call(operation.preflight.take())?;
@@ -338,13 +338,13 @@ impl<'a> Runner<'a> {
             operation.plan.steps.iter_mut().flat_map(|step| &mut step.actions).flat_map(|it| &mut it.instances)
         {
             if let Some(Action::BackupJob(job)) = action {
-                job.who = lock::who(&log.command);
+                job.who = lock::describe_owner(&log.command);
             }
         }
         self.show();
-        log.say(&self.setup.started(&log.command, &operation.plan, |_| true))?;
+        log.report(&self.setup.started(&log.command, &operation.plan, |_| true))?;
         if let Some(preview) = operation.preview.take() {
-            log.keep_note(preview)?;
+            log.record_note(preview)?;
         }
         call(operation.preflight.take())?;
         match self.run(session, log, &operation, lost)? {
@@ -352,7 +352,7 @@ impl<'a> Runner<'a> {
             Err(failure) => Ok(failure.exit),
             Ok(Ended::Done { changed }) => {
                 let summary = (operation.summary)(changed)?;
-                log.say(&Event::RunDone { changed, seconds: began.elapsed().as_secs_f64(), summary })?;
+                log.report(&Event::RunDone { changed, seconds: began.elapsed().as_secs_f64(), summary })?;
                 Ok(exit::DONE)
             }
         }
@@ -374,7 +374,8 @@ impl<'a> Runner<'a> {
         let (both, keys) = (session.absent.is_none().then_some(&session.pair), self.keys.get());
         let has_begun = AtomicBool::new(false);
         let actions = || plan.steps.iter().flat_map(|step| &step.actions);
-        let only_jobs = edit.is_none() && actions().flat_map(PlannedAction::each).all(|(_, it)| it.goes_on_alone());
+        let only_jobs =
+            edit.is_none() && actions().flat_map(PlannedAction::each).all(|(_, it)| it.waits_without_lock());
         let ends_with_job = edit.is_none() && actions().count() == 1;
         let needs_no_lock = only_jobs && !session.was_locked && options.sequence.is_none();
         let locks = RunLocks {
@@ -401,7 +402,7 @@ impl<'a> Runner<'a> {
             {
                 failure.resume.get_or_insert_with(|| options.retry.clone().unwrap_or_else(|| options.resume.clone()));
                 // Ignore a journal error, so that a full disk does not hide the failure.
-                let _ = log.say(&Event::Failed(failure.clone()));
+                let _ = log.report(&Event::Failed(failure.clone()));
                 return Err(Box::new(failure));
             }
             Ok(ended)

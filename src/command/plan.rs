@@ -8,10 +8,10 @@ use clap::ValueEnum;
 
 use self::view::{FIRST_COPY, View};
 use crate::command::{print, script};
-use crate::judge::preflight;
+use crate::diagnosis::preflight;
 use crate::pair::facts::Depth;
 use crate::plan::platform::Platform;
-use crate::plan::variables::Found;
+use crate::plan::variables::StableFacts;
 use crate::run::first_copy::FirstCopy;
 use crate::run::session::Session;
 use crate::run::setup::Setup;
@@ -42,7 +42,7 @@ pub struct Options {
 /// Prints the plan. Fails if a node can't be reached or the step is unknown.
 pub fn run(setup: &Setup, options: &Options) -> Result<()> {
     let text = text(setup, options)?;
-    setup.would_commit()?.iter().for_each(|note| super::say(note));
+    setup.would_commit()?.iter().for_each(|note| super::print_message(note));
     match options.format {
         Format::Text => print(&text),
         Format::Json => super::print_json(&text),
@@ -55,7 +55,7 @@ pub fn text(setup: &Setup, options: &Options) -> Result<String> {
     if let Some(id) = &options.step {
         super::step::known(&setup.catalog, id)?;
     }
-    let to_show = |platform: &Platform, found: &Found| match options.format {
+    let to_show = |platform: &Platform, found: &StableFacts| match options.format {
         Format::Sh => setup.plan_by_hand(platform, found),
         Format::Text | Format::Json => setup.shown_plan(platform, found),
     };
@@ -64,7 +64,7 @@ pub fn text(setup: &Setup, options: &Options) -> Result<String> {
         let plan = to_show(&platform, &found)?;
         (plan.clone(), plan, None)
     } else {
-        let session = Session::to_look(setup, setup.connect(false)?, Depth::Whole)?;
+        let session = Session::for_query(setup, setup.connect(false)?, Depth::Whole)?;
         // The plan is compared using the real keys and passwords, but shown with placeholders for them.
         let plan = session.plan()?;
         let shown = to_show(&session.survey.platform, &session.survey.found)?;
@@ -73,7 +73,7 @@ pub fn text(setup: &Setup, options: &Options) -> Result<String> {
     let mut view = View::new(setup, &plan, &shown, asked.as_ref(), options.step.as_deref())?;
     if let Some(Session { pair, survey, .. }) = asked.as_ref().filter(|_| view.would_change(FIRST_COPY)) {
         let messaging = &survey.platform.messaging;
-        let wire = preflight::measure_now(pair, &setup.answers, messaging, &survey.facts)
+        let wire = preflight::measure_network(pair, &setup.answers, messaging, &survey.facts)
             .map_err(crate::run::failure::unanswered(pair))?;
         view.first_copy = FirstCopy::expected(&setup.answers, &survey.facts, wire.rate());
     }

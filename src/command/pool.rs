@@ -9,7 +9,7 @@ use crate::answers::load::value;
 use crate::exit::WrongUsage;
 use crate::plan::operation::Invocation;
 use crate::run::failure::refused;
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 /// Grows the pools, and returns the exit code. `devices` contains one path for both nodes, or one path per node. Each
@@ -34,7 +34,7 @@ pub fn grow(setup: &Setup, devices: &[String], erase: &[String], options: &Optio
         return Err(refused(None, what, "hapair has no command to enlarge an OCFS2 file system").into());
     }
     let runner = Runner::begin(setup, "pool grow", options)?;
-    let session = runner.live(&Setup::connect_even_one, Needs::Both("the pool has to grow on both nodes"))?;
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Both("the pool has to grow on both nodes"))?;
     let variables = json!({"nodes": answers.names(), "devices": [devices.first(), devices.last()], "erase": consent});
     runner.execute(&session, Operation::load(setup, &Invocation::new("pool-grow", variables))?)
 }

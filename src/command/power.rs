@@ -6,22 +6,22 @@ use anyhow::Result;
 use serde_json::json;
 
 use super::operation::{Operation, Options, Runner};
-use super::say;
+use super::print_message;
 use crate::answers::{Answers, FencingMethod, Vm};
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::problem::Property;
 use crate::exit;
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::trouble::Property;
 use crate::node::local::Local;
-use crate::node::{At, Cmd, Lost, Pair, Transport};
+use crate::node::{At, Cmd, Pair, Transport, TransportError};
 use crate::pair::fencing::redfish;
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::{Failure, failed, refused, unreachable};
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 /// How long to wait for a node to power off or boot. Servers take minutes to boot.
 const LIMIT: Duration = Duration::from_secs(1200);
-const BETWEEN: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
 /// How often a failed shutdown is retried.
 const RETRIES: usize = 2;
 /// The pause before a retry, which lets the cluster detect and fence a lost node. Until then, the guests' disks are
@@ -39,10 +39,13 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         if options.dry_run || !matches!(code, exit::STEP_FAILED | exit::UNREACHABLE) {
             return Ok(code);
         }
-        say(&format!("hapair tries again in {} seconds, with the nodes that answer then.", RETRY_PAUSE.as_secs()));
+        print_message(&format!(
+            "hapair tries again in {} seconds, with the nodes that answer then.",
+            RETRY_PAUSE.as_secs()
+        ));
         let began = Instant::now();
         while began.elapsed() < RETRY_PAUSE {
-            std::thread::sleep(BETWEEN);
+            std::thread::sleep(POLL_INTERVAL);
             if options.cancel.requested() {
                 return Ok(exit::INTERRUPTED);
             }
@@ -54,8 +57,8 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
 fn try_shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let (answers, names) = (&setup.answers, setup.answers.names());
     let runner = Runner::urgent(setup, "shutdown", options);
-    let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
-    let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Either)?;
+    let (status, _) = ClusterStatus::quick_query(answers, &session.pair, None);
     let cluster = status.cluster_to_stop();
     let members = cluster.iter().flat_map(|(_, view)| &view.nodes).filter(|node| node.online);
     // Add up the timeouts, because the cluster may stop the VMs one after the other.
@@ -93,13 +96,13 @@ fn try_shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
                 let what = format!("it still answers after {} minutes", LIMIT.as_secs() / 60);
                 return Err(failed(Some(names[at]), what, "`systemctl list-jobs` there shows what it waits for").into());
             }
-            std::thread::sleep(BETWEEN);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
     if options.cancel.requested() {
         return Ok(exit::INTERRUPTED);
     }
-    say("The nodes no longer answer. Give them a minute before you cut the power.");
+    print_message("The nodes no longer answer. Give them a minute before you cut the power.");
     Ok(code)
 }
 
@@ -111,9 +114,9 @@ fn refuse_single(setup: &Setup) -> Result<()> {
 
 /// Returns the reason why the cluster can't stop the VMs, if there is one.
 pub(crate) fn obstacle(status: &ClusterStatus) -> Option<String> {
-    let trouble = status.troubles.iter().find(|it| it.kind.has(Property::BlocksShutdown));
+    let problem = status.problems.iter().find(|it| it.kind.has(Property::BlocksShutdown));
     let unclean = status.view.iter().filter(|view| view.quorum).flat_map(|view| &view.nodes).find(|node| node.unclean);
-    trouble.map(|it| it.what.clone()).or(unclean.map(|node| format!("{} has not been fenced yet", node.name)))
+    problem.map(|it| it.what.clone()).or(unclean.map(|node| format!("{} has not been fenced yet", node.name)))
 }
 
 /// The seconds that each guest gets to shut down.
@@ -133,8 +136,8 @@ pub fn startup(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         setup,
         &Invocation::new("startup", json!({"nodes": names, "evacuation": setup.answers.evacuation_time()})),
     )?;
-    let pair = setup.connect_even_one(!options.dry_run)?;
-    let off = silent(&pair)?;
+    let pair = setup.connect_available(!options.dry_run)?;
+    let off = unresponsive_nodes(&pair)?;
     if options.dry_run && !off.is_empty() {
         let lines: Vec<String> = off.iter().map(|(at, _)| format!("{} would be switched on.", names[*at])).collect();
         operation.preview = Some(lines.join("\n"));
@@ -149,7 +152,7 @@ pub fn startup(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     }
     let began = Instant::now();
     // Reconnect each time: a host key that is given as a fingerprint can only be fetched from a node that is up.
-    while let Some((at, lost)) = silent(&setup.connect_what_answers()?)?.first() {
+    while let Some((at, lost)) = unresponsive_nodes(&setup.connect_available_read_only()?)?.first() {
         if options.cancel.requested() {
             return Ok(exit::INTERRUPTED);
         }
@@ -157,25 +160,25 @@ pub fn startup(setup: &Setup, options: &Options<'_>) -> Result<u8> {
             let next = format!("check its console; to go on without it: hapair recover alone {}", names[at.peer()]);
             return Err(Failure { next, ..unreachable(names[*at], lost) }.into());
         }
-        std::thread::sleep(BETWEEN);
+        std::thread::sleep(POLL_INTERVAL);
     }
-    let session = runner.live(&Setup::connect_even_one, Needs::Both("the pair is started on both nodes"))?;
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Both("the pair is started on both nodes"))?;
     runner.execute(&session, operation)
 }
 
-fn ping(pair: &Pair, at: At) -> Result<(), Lost> {
+fn ping(pair: &Pair, at: At) -> Result<(), TransportError> {
     let node = pair.at(at);
     node.transport.reset();
     node.exec(&Cmd::read(["true"])).map(drop)
 }
 
 /// Returns the nodes that don't respond. A node that refuses the login is not off, so that is an error.
-fn silent(pair: &Pair) -> Result<Vec<(At, Lost)>, Failure> {
+fn unresponsive_nodes(pair: &Pair) -> Result<Vec<(At, TransportError)>, Failure> {
     let mut off = Vec::new();
     for (at, reply) in At::BOTH.into_iter().zip(At::both(|at| ping(pair, at))) {
         match reply {
             Ok(()) => {}
-            Err(lost @ (Lost::Unreachable(_) | Lost::Dropped(_))) => off.push((at, lost)),
+            Err(lost @ (TransportError::Unreachable(_) | TransportError::Dropped(_))) => off.push((at, lost)),
             Err(lost) => return Err(unreachable(&pair.at(at).name, &lost)),
         }
     }
@@ -206,7 +209,7 @@ pub(crate) fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Trans
     };
     let here = Local::new();
     let mut result = Err("its fencing device can't do that".to_owned());
-    for (cmd, is_agent) in fencing.single().iter().rev().filter_map(order) {
+    for (cmd, is_agent) in fencing.individual_methods().iter().rev().filter_map(order) {
         for from in peer.into_iter().chain([&here as &dyn Transport]) {
             let tried = match from.exec(&cmd) {
                 Ok(output) if output.ok() => Ok(()),

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::node::{self, NodeOperation};
 use super::operation::sequence::{self, Turns};
 use super::operation::{Operation, Options};
-use crate::judge::status::{ClusterStatus, proof};
+use crate::diagnosis::status::{ClusterStatus, proof};
 use crate::node::At;
 use crate::plan::operation::run_id;
 use crate::run::setup::Setup;
@@ -23,7 +23,7 @@ pub(crate) fn is_begun(setup: &Setup, status: &ClusterStatus) -> bool {
 /// Drains and fences each node that lacks a proof. Returns the exit code.
 pub(crate) fn both_nodes(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let (answers, names) = (&setup.answers, setup.answers.names());
-    let status = ClusterStatus::look(answers, &setup.connect(false)?);
+    let status = ClusterStatus::query(answers, &setup.connect(false)?);
     let is_proved =
         |at: At| status.fencing.proved.iter().any(|it| it.node == names[at] && it.state == proof::State::Proved);
     Turns::new(setup, &status, WORK, At::BOTH.map(|at| !is_proved(at)), [false; 2]).run(options, &|turn| {

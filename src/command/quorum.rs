@@ -15,7 +15,7 @@ use anyhow::{Context as _, Result};
 
 use self::lease::Lease;
 use self::without_witness::WithoutWitness;
-use super::say;
+use super::print_message;
 use crate::node::process::{Process, uptime};
 use crate::pair::quorum::{LAST_NODE, NO_VOTE, SETTINGS, Settings, Votes, WAS_LAST_NODE, WITHOUT_WITNESS};
 
@@ -26,7 +26,7 @@ const SLOW: u64 = 10;
 
 /// The subcommands that systemd calls.
 #[derive(Debug, Clone, Copy, clap::Subcommand)]
-pub enum Order {
+pub enum QuorumCommand {
     /// Before Corosync starts
     Begin,
     /// While Corosync runs
@@ -45,15 +45,15 @@ enum Peer {
     /// The peer is joining, or is lost and has not been fenced.
     Unknown,
     /// Pacemaker does not respond on this node.
-    Unasked,
+    Unavailable,
 }
 
 impl Peer {
-    fn look(settings: &Settings) -> Self {
+    fn query(settings: &Settings) -> Self {
         let path = format!("//node_state[@uname='{}']", settings.peer);
         let output = Process::new(["cibadmin", "-Q", "-l", "--xpath", &path]).output();
         match output.code {
-            crate::pair::cluster::NOT_CONNECTED => Self::Unasked,
+            crate::pair::cluster::NOT_CONNECTED => Self::Unavailable,
             _ => Self::parse(&output.text()).unwrap_or(Self::Unknown),
         }
     }
@@ -74,13 +74,13 @@ impl Peer {
 }
 
 /// Runs a subcommand. Fails on a machine that is not a node, and if a file can't be written.
-pub fn run(order: Order) -> Result<()> {
+pub fn run(order: QuorumCommand) -> Result<()> {
     fs::create_dir_all("/run/hapair")?;
     match order {
-        Order::Watch => return watch(),
-        Order::Begin if exists(LAST_NODE) => create(WAS_LAST_NODE).and_then(|()| remove(LAST_NODE))?,
-        Order::Begin => remove(WAS_LAST_NODE)?,
-        Order::Leave => {}
+        QuorumCommand::Watch => return watch(),
+        QuorumCommand::Begin if exists(LAST_NODE) => create(WAS_LAST_NODE).and_then(|()| remove(LAST_NODE))?,
+        QuorumCommand::Begin => remove(WAS_LAST_NODE)?,
+        QuorumCommand::Leave => {}
     }
     create(NO_VOTE).and_then(|()| remove(WITHOUT_WITNESS))
 }
@@ -92,16 +92,16 @@ fn watch() -> Result<()> {
     while std::env::current_exe()?.exists() {
         let text = fs::read(SETTINGS).with_context(|| format!("this is no node of a pair: {SETTINGS}"))?;
         let (settings, now): (Settings, _) = (serde_json::from_slice(&text)?, uptime()?);
-        let (votes, is_due) = (look_at_votes(), now >= next_slow_look);
+        let (votes, is_due) = (query_votes(), now >= next_slow_look);
         // A node that has just joined should be able to take over at once.
         let is_joining = lease.has_expired() && votes.as_ref().is_some_and(|votes| votes.peers.is_some());
         let is_due = is_due || is_joining;
         if !settings.is_single && (is_due || !is_settled || votes != last_votes) {
-            let peer = Peer::look(&settings);
+            let peer = Peer::query(&settings);
             is_settled = true;
             if let (Some(fencing), Some(votes)) = (&settings.witness, &votes) {
                 // One failed command must not keep the lease from being renewed.
-                let report = |error: anyhow::Error| say(&format!("{error:#}"));
+                let report = |error: anyhow::Error| print_message(&format!("{error:#}"));
                 is_settled = votes::adjust(&settings, votes, peer).map_err(report).unwrap_or(false);
                 without_witness.follow(&settings, fencing, peer, now).unwrap_or_else(report);
             }
@@ -116,7 +116,7 @@ fn watch() -> Result<()> {
     Ok(())
 }
 
-fn look_at_votes() -> Option<Votes> {
+fn query_votes() -> Option<Votes> {
     // The exit code is ignored, because it is non-zero without quorum.
     Votes::parse(&Process::new(["corosync-quorumtool", "-s"]).output().text())
 }

@@ -9,11 +9,11 @@ use serde_json::json;
 
 use super::operation::sequence::{Sequence, on_both, remove_mark, set_mark};
 use super::operation::{Consent, Edit, Operation, Options, Runner};
-use super::{power, say};
+use super::{power, print_message};
 use crate::answers::load::{self, Secrets};
-use crate::answers::{Answers, Layout, Reach};
+use crate::answers::{Answers, Connection, Layout};
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit;
-use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd};
 use crate::pair::drbd::mirror::Mirror;
 use crate::pair::unfinished::ADDRESSES;
@@ -21,10 +21,10 @@ use crate::plan::PlannedStep;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::step::Step;
 use crate::run::failure::{Failure, refused};
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
-const BOTH: Needs = Needs::Both("addresses are changed only while both nodes are up");
+const BOTH: RequiredNodes = RequiredNodes::Both("addresses are changed only while both nodes are up");
 
 /// The change of one address of one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl Change {
     }
 
     /// Formats the change as an argument of `steps/operations/address.sh`.
-    fn word(self, answers: &Answers) -> String {
+    fn script_argument(self, answers: &Answers) -> String {
         let node = &answers.nodes[self.at];
         let card = node.interfaces.iter().find(|card| card.address == self.new);
         let (prefix, gateway) =
@@ -98,7 +98,7 @@ impl Change {
                 format!("{old} becomes {new}, but the answers still have it"),
                 "change it in `address`, `second_address` and `interfaces` alike",
             )
-        } else if !has_both && matches!(&node.ssh, Reach::Ssh { host, .. } if *host == old.to_string()) {
+        } else if !has_both && matches!(&node.ssh, Connection::Ssh { host, .. } if *host == old.to_string()) {
             refuse(
                 format!("hapair logs in at {old}, which goes away"),
                 &format!("write {new} in `ssh`, and keep the old login as `initial_ssh`"),
@@ -114,9 +114,14 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
     let Some(stored) = setup.config.as_ref().and_then(|config| Some(config.head()?.document())) else {
         return Ok(None);
     };
-    let Ok(before) =
-        load::named(&stored.text, Path::new(""), Secrets::Leave, &stored.named, false, Some(setup.answers.design()))
-    else {
+    let Ok(before) = load::with_references(
+        &stored.text,
+        Path::new(""),
+        Secrets::Leave,
+        &stored.named,
+        false,
+        Some(setup.answers.design()),
+    ) else {
         return Ok(None);
     };
     let (answers, names, changes) =
@@ -129,7 +134,7 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
     } else if changes.is_empty() {
         return Ok(None);
     }
-    let (status, _) = ClusterStatus::quick_look(&before.answers, &setup.connect(false)?, None);
+    let (status, _) = ClusterStatus::quick_query(&before.answers, &setup.connect(false)?, None);
     let was_installed =
         status.nodes.iter().flatten().any(|node| !node.fencing.proofs.is_empty() || node.fencing.skipped.is_some());
     // Nothing to do here if the edit corrects a mistake in a first install, or if the user has changed the addresses by
@@ -147,7 +152,7 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
     let cluster = status.cluster_to_stop().filter(|_| stops);
     let members = cluster.iter().flat_map(|(_, view)| &view.nodes).filter(|node| node.online);
     let variables = json!({
-        "changes": changes.iter().map(|change| change.word(answers)).collect::<Vec<_>>(),
+        "changes": changes.iter().map(|change| change.script_argument(answers)).collect::<Vec<_>>(),
         "targets": changes.iter().filter(|change| change.is_clusters).map(|change| change.new).collect::<Vec<_>>(),
         "stops": stops,
         "cluster_runs": cluster.is_some(),
@@ -157,7 +162,7 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
         "run": run_id(),
     });
     for Change { at, old, new, .. } in &changes {
-        say(&format!("{}: {old} becomes {new}", names[*at]));
+        print_message(&format!("{}: {old} becomes {new}", names[*at]));
     }
     let code = Sequence::run(setup, "install", &[], options, |options| {
         let stage = |name: &str, edit: Option<Edit<'_>>| {
@@ -167,10 +172,10 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
                 let mark = set_mark("note that the addresses are being changed".to_owned(), ADDRESSES, "begun");
                 first.actions.insert(0, on_both("begin", mark));
             }
-            runner.execute(&runner.live(&Setup::connect_even_one, BOTH)?, Operation { edit, ..operation })
+            runner.execute(&runner.live(&Setup::connect_available, BOTH)?, Operation { edit, ..operation })
         };
         if has_guests {
-            say(
+            print_message(
                 "Corosync and DRBD can't change addresses while they run: all VMs are shut down, and start again in a few minutes.",
             );
             if !options.dry_run && !Runner::begin(setup, "install", options)?.confirm(&Consent::cluster(setup, ""))? {
@@ -201,7 +206,7 @@ pub(super) fn last_step() -> PlannedStep {
 fn require_logins(setup: &Setup) -> Result<()> {
     let mut later = setup.edited(setup.text()?, None)?;
     later.answers.nodes.iter_mut().for_each(|node| node.initial_ssh = None);
-    for node in &later.connect_what_answers()?.0 {
+    for node in &later.connect_available_read_only()?.0 {
         let cut_off = |lost| {
             refused(
                 Some(&node.name),

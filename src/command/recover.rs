@@ -10,14 +10,14 @@ use anyhow::Result;
 
 use super::operation::{Connect, Consent, Operation, Options, Runner, node_named};
 use crate::answers::Answers;
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit;
-use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::pair::unfinished::KEYS;
 use crate::plan::operation::run_id;
 use crate::plan::{Plan, PlannedStep};
 use crate::run::failure::{Failure, refused, unreachable};
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 /// What to recover from, with the names as they were typed.
@@ -53,7 +53,7 @@ struct Proposal {
 /// # Errors
 /// An unknown name (2), a state in which it is not safe (4), a needed node that does not answer (5), a held lock (7).
 pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8> {
-    run_on(setup, request, options, &Setup::connect_even_one)
+    run_on(setup, request, options, &Setup::connect_available)
 }
 
 fn run_on(setup: &Setup, request: &Request, options: &Options<'_>, connect: Connect<'_>) -> Result<u8> {
@@ -61,18 +61,25 @@ fn run_on(setup: &Setup, request: &Request, options: &Options<'_>, connect: Conn
     let (command, at, needs) = match request {
         Request::Alone { survivor } => {
             let at = node_named(answers, survivor)?;
-            ("recover alone", at, Needs::Only(at))
+            ("recover alone", at, RequiredNodes::Only(at))
         }
         Request::SplitBrain { vm, keep } => {
             split_brain::check_vm(answers, vm.as_deref())?;
-            ("recover split-brain", node_named(answers, keep)?, Needs::Both("a split brain is resolved on both nodes"))
+            (
+                "recover split-brain",
+                node_named(answers, keep)?,
+                RequiredNodes::Both("a split brain is resolved on both nodes"),
+            )
         }
     };
     let runner = Runner::begin(setup, command, options)?;
     let session = runner.live(connect, needs)?;
     let (pair, gone) = (&session.pair, session.absent);
     let propose = || {
-        let status = ClusterStatus::look(answers, pair);
+        let status = match request {
+            Request::Alone { .. } => ClusterStatus::of_cluster_and_mirrors(answers, pair),
+            Request::SplitBrain { .. } => ClusterStatus::query(answers, pair),
+        };
         require_control(&status, answers, gone)?;
         match request {
             Request::Alone { .. } => alone::propose(answers, &status, pair.at(at), at),

@@ -13,11 +13,11 @@ use serde_json::json;
 pub use self::bmc::NewBmc;
 use super::operation::sequence::{Sequence, remove_mark, set_mark};
 use super::operation::{Operation, Options, Runner, node_named};
-use super::{former_keys, install, prove, root_key, rotate_keys, say, vm};
+use super::{former_keys, install, print_message, prove, root_key, rotate_keys, vm};
 use crate::answers::{Layout, edit};
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit;
-use crate::judge::status::ClusterStatus;
-use crate::node::{At, Cmd, Lost, host_key};
+use crate::node::{At, Cmd, TransportError, host_key};
 use crate::pair::device::bytes;
 use crate::pair::drbd::DiskState;
 use crate::pair::drbd::mirror::{Mirror, Replica};
@@ -28,7 +28,7 @@ use crate::plan::operation::Invocation;
 use crate::plan::vm::VmOperation;
 use crate::plan::{Plan, PlannedAction, PlannedStep};
 use crate::run::failure::{Failure, failed, refused, unreachable};
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 use crate::ui::report::style::Style;
 use crate::ui::theme::Theme;
@@ -91,8 +91,8 @@ fn stages(
 ) -> Result<u8> {
     let name = setup.answers.names()[at];
     let runner = Runner::begin(setup, command, options)?;
-    let session = runner.live(&Setup::connect_even_one, Needs::Only(at.peer()))?;
-    let status = ClusterStatus::look(&setup.answers, &session.pair);
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Only(at.peer()))?;
+    let status = ClusterStatus::query(&setup.answers, &session.pair);
     // A mark identifies an interrupted replacement, because the node looks healthy halfway through.
     let mark = format!("replacing-{name}");
     let on_peer = status.nodes[at.peer()].as_ref().ok().and_then(|node| node.notes.get(&mark).cloned());
@@ -102,19 +102,19 @@ fn stages(
     let variables = json!({"node": name, "peer": setup.answers.names()[at.peer()]});
     let mut unstandby = Operation::load(setup, &Invocation::new("node-replace", variables))?;
     match &status.nodes[at] {
-        Err(Lost::HostKey(_)) if new.part == Part::Machine && options.dry_run => {
+        Err(TransportError::HostKey(_)) if new.part == Part::Machine && options.dry_run => {
             unstandby.preview = Some(format!(
                 "{name} has a new host key, which you would have to confirm. Then the install would run: it copies all data to \
                  {name}, fences it once, and replaces the pair's keys."
             ));
             return runner.show_offline(&unstandby);
         }
-        Err(Lost::HostKey(_)) if new.part == Part::Machine => {
+        Err(TransportError::HostKey(_)) if new.part == Part::Machine => {
             let fingerprint = accept_host_key(setup, at, new.host_key.as_deref())?;
             let had_one = edit::find(next.text()?, &format!("nodes[{}].host_key", at.index()));
             next = next.edited(&set(next.text()?, at, "host_key", had_one.and(Some(&fingerprint)))?, None)?;
         }
-        Err(Lost::Auth(_)) if new.part == Part::Machine && next.answers.nodes[at].login_user.is_some() => {}
+        Err(TransportError::Auth(_)) if new.part == Part::Machine && next.answers.nodes[at].login_user.is_some() => {}
         Err(lost) => return Err(unreachable(name, lost).into()),
         Ok(_) => {}
     }
@@ -124,7 +124,7 @@ fn stages(
     let mut proves_both = noted.is_some_and(|noted| noted.trim() == PROVES_BOTH);
     if new.part == Part::Machine {
         let is_new;
-        (next, is_new) = bmc::settle(next, &session.pair, at, !options.dry_run)?;
+        (next, is_new) = bmc::ensure_login(next, &session.pair, at, !options.dry_run)?;
         proves_both |= is_new;
     }
     let (facts, _) = next.read(&next.connect(false)?, Depth::Whole)?;
@@ -168,7 +168,8 @@ fn stages(
     drop((session, runner));
     if new.part == Part::Disk && setup.answers.storage.layout == Layout::DrbdPerVm && !options.dry_run {
         let runner = Runner::begin(setup, command, options)?;
-        let session = runner.live(&Setup::connect_even_one, Needs::Both("the new disk is set up from both nodes"))?;
+        let session =
+            runner.live(&Setup::connect_available, RequiredNodes::Both("the new disk is set up from both nodes"))?;
         let release = Operation::load(setup, &Invocation::new("node-release-disk", json!({"node": name})))?;
         let code = runner.execute(&session, Operation { summary: Box::new(|_| Ok(Vec::new())), ..release })?;
         if code != exit::DONE {
@@ -199,7 +200,8 @@ fn stages(
     }
     let _ = std::fs::remove_file(setup.state.join(&mark));
     let runner = Runner::begin(&next, command, options)?;
-    let session = runner.live(&Setup::connect_even_one, Needs::Both("the replacement is finished on both nodes"))?;
+    let session =
+        runner.live(&Setup::connect_available, RequiredNodes::Both("the replacement is finished on both nodes"))?;
     let mut plan = on_peer(remove_mark(format!("note that {name} has been replaced"), &mark));
     plan.steps[0].step.title = format!("Finish replacing {name}");
     let advice = if changes_keys { secrets_to_change(&next, name)? } else { Vec::new() };
@@ -258,7 +260,7 @@ fn check_direction(setup: &Setup, status: &ClusterStatus, at: At, continued: boo
 /// Replaces the known host key by the one that the user confirms, and returns its fingerprint.
 fn accept_host_key(setup: &Setup, at: At, given: Option<&str>) -> Result<String> {
     let node = &setup.answers.nodes[at];
-    let lost = |lost: Lost| unreachable(&node.name, &lost);
+    let lost = |lost: TransportError| unreachable(&node.name, &lost);
     let target = setup.target(node).context("this machine has no host key to check")?;
     let keys = host_key::presented(&target).map_err(lost)?;
     let best = keys.first().context("it presents no host key")?;
@@ -270,15 +272,16 @@ fn accept_host_key(setup: &Setup, at: At, given: Option<&str>) -> Result<String>
     let confirmed = match given {
         Some(given) => keys.iter().find(|key| key.fingerprint == given.trim()),
         None if std::io::stdin().is_terminal() => {
-            say(&format!("{} has a new host key: {shown}.", node.name));
-            say("Type yes if it does:");
-            (typed()? == "yes").then_some(best)
+            print_message(&format!("{} has a new host key: {shown}.", node.name));
+            print_message("Type yes if it does:");
+            (read_line()? == "yes").then_some(best)
         }
         None => None,
     };
-    let key = confirmed.ok_or_else(|| lost(Lost::HostKey(format!("{shown}; then give it with --host-key"))))?;
+    let key =
+        confirmed.ok_or_else(|| lost(TransportError::HostKey(format!("{shown}; then give it with --host-key"))))?;
     for file in host_key::replace(&target, key).map_err(lost)? {
-        say(&format!(
+        print_message(&format!(
             "warning: {} still has the old host key of {}; remove it with ssh-keygen -R",
             file.display(),
             node.name
@@ -293,17 +296,17 @@ fn device_size(setup: &Setup, facts: &[Facts; 2], at: At) -> Option<u64> {
 
 fn ask_for_device(setup: &Setup, facts: &Facts, at: At) -> Result<String> {
     let node = &setup.answers.nodes[at];
-    say(&format!("{} has no {}. It has:", node.name, node.device));
+    print_message(&format!("{} has no {}. It has:", node.name, node.device));
     for disk in &facts.disks {
-        say(&format!("  {} ({})", disk.path(), bytes(disk.bytes)));
-        disk.parts.iter().for_each(|part| say(&format!("    {} ({})", part.path, bytes(part.bytes))));
+        print_message(&format!("  {} ({})", disk.path(), bytes(disk.bytes)));
+        disk.parts.iter().for_each(|part| print_message(&format!("    {} ({})", part.path, bytes(part.bytes))));
     }
-    say("Which device is for the mirror?");
-    typed()
+    print_message("Which device is for the mirror?");
+    read_line()
 }
 
-fn typed() -> Result<String> {
-    let line: String = Input::with_theme(&Theme::new(Style::here())).report(false).interact_on(&Term::stderr())?;
+fn read_line() -> Result<String> {
+    let line: String = Input::with_theme(&Theme::new(Style::detect())).report(false).interact_on(&Term::stderr())?;
     Ok(line.trim().to_owned())
 }
 
@@ -338,14 +341,16 @@ fn check_sectors(setup: &Setup, facts: &[Facts; 2], at: At) -> Result<(), Failur
 /// Tests the new node by live-migrating the smallest movable VM to it and back.
 fn try_a_vm(setup: &Setup, at: At, options: &Options<'_>) -> Result<u8> {
     let name = setup.answers.names()[at];
-    let status = ClusterStatus::look(&setup.answers, &setup.connect(false)?);
+    let status = ClusterStatus::query(&setup.answers, &setup.connect(false)?);
     if let Some(vm) = status.losses[at].taken_over.first() {
-        say(&format!("{vm} runs on {name}."));
+        print_message(&format!("{vm} runs on {name}."));
         return Ok(exit::DONE);
     }
     let movable = status.vms.iter().filter(|vm| vm.node.is_some() && vm.bound.is_none());
     let Some(smallest) = movable.min_by_key(|vm| vm.memory_mib.unwrap_or(u64::MAX)) else {
-        say(&format!("warning: no running VM can move live, so none was tried on {name}; see `hapair status`"));
+        print_message(&format!(
+            "warning: no running VM can move live, so none was tried on {name}; see `hapair status`"
+        ));
         return Ok(exit::DONE);
     };
     for to in [at, at.peer()] {
@@ -354,6 +359,6 @@ fn try_a_vm(setup: &Setup, at: At, options: &Options<'_>) -> Result<u8> {
             code => return Ok(code),
         }
     }
-    say(&format!("{} has run on {name}, which can take over again.", smallest.name));
+    print_message(&format!("{} has run on {name}, which can take over again.", smallest.name));
     Ok(exit::DONE)
 }

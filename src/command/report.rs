@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 
-use super::{print, say};
+use super::{print, print_message};
 use crate::exit::WrongUsage;
 use crate::node::{At, Cmd, Output, child};
 use crate::plan::action::own_program::BUILD;
@@ -17,7 +17,7 @@ use crate::run::setup::Setup;
 /// The default number of days of events in a report.
 pub const DAYS: u16 = 30;
 
-const OF_A_NODE: [(&str, &str); 10] = [
+const NODE_QUERIES: [(&str, &str); 10] = [
     ("system", "uname -a; cat /etc/debian_version /proc/uptime; date; free -m; df -hl -x tmpfs -x devtmpfs"),
     (
         "packages",
@@ -42,7 +42,9 @@ pub fn run(setup: &Setup, out: Option<PathBuf>, days: u16) -> Result<()> {
             WrongUsage(format!("{} can't be created: {why}; name a new file with --out", path.display()))
         })?;
     file.write_all(text(setup, days)?.as_bytes()).with_context(|| format!("writing {}", path.display()))?;
-    say("It has no password and no key, but the names and addresses of your machines. Read it before you pass it on.");
+    print_message(
+        "It has no password and no key, but the names and addresses of your machines. Read it before you pass it on.",
+    );
     print(&format!("{}\n", path.display()))
 }
 
@@ -61,12 +63,12 @@ pub fn text(setup: &Setup, days: u16) -> Result<String> {
         let words: Vec<String> = command.split(' ').map(str::to_owned).chain(options.iter().cloned()).collect();
         add(&format!("hapair {command}"), &both(&child::output(&words)?));
     }
-    let pair = setup.connect_what_answers()?;
-    let reads = OF_A_NODE.map(|(title, script)| (title, Cmd::read_sh(script, [""; 0]))).to_vec();
+    let pair = setup.connect_available_read_only()?;
+    let reads = NODE_QUERIES.map(|(title, script)| (title, Cmd::read_sh(script, [""; 0]))).to_vec();
     for (node, reply) in setup.answers.names().into_iter().zip(At::both(|at| pair.at(at).read_named(reads.clone()))) {
         match reply {
             Ok(outputs) => {
-                for (title, _) in OF_A_NODE {
+                for (title, _) in NODE_QUERIES {
                     add(&format!("{node}: {title}"), &both(&outputs[title]));
                 }
             }

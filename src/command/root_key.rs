@@ -3,14 +3,14 @@
 
 use anyhow::Result;
 
-use super::say;
+use super::print_message;
 use crate::answers::Answers;
 use crate::exit;
 use crate::node::At;
 use crate::node::login::{self, MARK};
 use crate::node::target::Target;
 use crate::plan::action::Action;
-use crate::plan::action::command::{nothing, script};
+use crate::plan::action::command::{no_op, script};
 use crate::plan::{Plan, PlannedAction};
 use crate::run::failure::Failure;
 use crate::run::setup::Setup;
@@ -32,14 +32,14 @@ const STAYS: &str = r#"grep -qs "$1\$" /root/.ssh/authorized_keys && entry=$(get
 pub fn install(setup: &Setup, dry_run: bool) -> Result<()> {
     for node in &setup.answers.nodes {
         let Some(user) = &node.login_user else { continue };
-        let Some(target) = setup.refusing(node)? else { continue };
+        let Some(target) = setup.target_rejecting_key(node)? else { continue };
         let what = format!("your SSH key to /root/.ssh/authorized_keys, through {user} and su or sudo");
         let failure = |what: String, next: &str| Failure::new(exit::UNREACHABLE, Some(&node.name), what, next);
         if dry_run {
             let what = format!("hapair would first add {what}; until then it can't see the node");
             return Err(failure(what, "`hapair plan --offline` shows the rest").into());
         }
-        say(&format!("{}: adding {what}", node.name));
+        print_message(&format!("{}: adding {what}", node.name));
         login::copy_key_to_root(&Target { user: user.clone(), ..target })
             .map_err(|error| failure(format!("{error:#}"), "run the same command again, on a terminal"))?;
     }
@@ -53,7 +53,7 @@ pub(super) fn remove_last(plan: &mut Plan, answers: &Answers) {
     let title = "remove the SSH key that hapair has added for root; `login_user` logs in as before";
     let instances = At::BOTH.map(|at| {
         let command = users[at].map(|user| script(title, REMOVE, STAYS, [MARK, user]));
-        Some(Action::Command(command.unwrap_or_else(|| nothing(title.to_owned()))))
+        Some(Action::Command(command.unwrap_or_else(|| no_op(title.to_owned()))))
     });
     last.actions.push(PlannedAction { id: format!("{}-undo", last.actions.len() + 1), vm: None, instances });
 }

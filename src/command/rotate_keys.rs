@@ -6,8 +6,8 @@ use serde_json::json;
 use super::operation::sequence::{on_both, remove_mark, set_mark};
 use super::operation::{Edit, Operation, Options, Runner};
 use super::{former_keys, install};
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit;
-use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::pair::drbd::mirror::Mirror;
 use crate::pair::unfinished::KEYS;
@@ -40,7 +40,7 @@ fn rotate(setup: &Setup, options: &Options<'_>, may_repair: bool) -> Result<u8> 
             "move the VMs to a newer pair",
         );
     }
-    let (status, _) = ClusterStatus::quick_look(&setup.answers, &session.pair, None);
+    let (status, _) = ClusterStatus::quick_query(&setup.answers, &session.pair, None);
     let are_members = status.view.is_some_and(|view| view.nodes.iter().all(|node| node.online));
     if !are_members || !status.mirrors.iter().all(Mirror::healthy) {
         if may_repair && session.survey.records.iter().any(|record| record.unfinished.contains_key(KEYS)) {

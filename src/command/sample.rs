@@ -13,12 +13,12 @@ use crate::node::{Cmd, Transport as _};
 use crate::pair::lvm::usage;
 use crate::pair::metrics::counters::{self, Counters, DOMSTATS};
 use crate::pair::metrics::history::{FOLDER, History};
-use crate::pair::metrics::{LATEST, Pool, Sample, real};
+use crate::pair::metrics::{LATEST, Pool, Sample, to_f64};
 
 const READINGS: &str = "/run/hapair/counters";
 
 /// How long a history file is retained after its last update. Longer than the longest graph's period.
-const KEPT: Duration = Duration::from_secs(32 * 24 * 3600);
+const RETENTION: Duration = Duration::from_secs(32 * 24 * 3600);
 
 /// Takes one sample. Fails if /proc can't be read or the result can't be written.
 pub fn run() -> Result<()> {
@@ -51,8 +51,8 @@ pub fn run() -> Result<()> {
     sample.vms.iter().try_for_each(|(name, usage)| add(&format!("vm-{name}"), usage.values()).map(drop))?;
     let pool = Path::new("/dev/hapair").exists().then(|| ask(usage::read())).flatten();
     let pool = pool.as_ref().and_then(usage::bytes).map(|[used, size]| {
-        let history = add("pool", [real(used), real(size), 0.0, 0.0, 0.0, 0.0])?;
-        anyhow::Ok(Pool { used, size, full_in_days: history.days_until(sample.time, real(used), real(size)) })
+        let history = add("pool", [to_f64(used), to_f64(size), 0.0, 0.0, 0.0, 0.0])?;
+        anyhow::Ok(Pool { used, size, full_in_days: history.days_until(sample.time, to_f64(used), to_f64(size)) })
     });
     sample.pool = pool.transpose()?;
     replace(READINGS, &serde_json::to_string(&(node, guests))?)?;
@@ -92,7 +92,11 @@ fn replace(path: &str, line: &str) -> Result<()> {
 
 fn forget_removed_vms() {
     for file in fs::read_dir(FOLDER).into_iter().flatten().flatten() {
-        if file.metadata().and_then(|it| it.modified()).is_ok_and(|time| time.elapsed().is_ok_and(|age| age > KEPT)) {
+        if file
+            .metadata()
+            .and_then(|it| it.modified())
+            .is_ok_and(|time| time.elapsed().is_ok_and(|age| age > RETENTION))
+        {
             let _ = fs::remove_file(file.path());
         }
     }

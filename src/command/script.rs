@@ -12,9 +12,9 @@ use anyhow::Result;
 
 use super::plan::view::{Entry, View};
 use crate::answers::load::{self, Secrets as Values};
-use crate::answers::{Answers, MASK, Reach};
+use crate::answers::{Answers, Connection, MASK};
 use crate::command::manual::shell::{FUNCTIONS, Shell, one_line};
-use crate::command::manual::{self, Part, What};
+use crate::command::manual::{self, Instruction, Part};
 use crate::features::witness::transport as witness;
 use crate::node::quote;
 use crate::plan::action::Action;
@@ -84,9 +84,9 @@ fn missing(text: &mut String, shell: &mut Shell, view: &View<'_>, entry: &Entry<
         }
         // A VM's configuration belongs to the user and may contain a password, so it is copied on the node itself.
         (Some(State::Drift(_)), Some(looked)) if !matches!(instance, Action::VmConfig(_)) => {
-            let orders = looked.with(entry.index, &view.memory, |seen| instance.orders(at, seen))?;
-            let orders = orders.into_iter().map(|order| manual::ordered(instance, order));
-            let items = orders.chain(manual::waited(instance, at)).collect();
+            let orders = looked.with(entry.index, &view.memory, |seen| instance.writes(at, seen))?;
+            let orders = orders.into_iter().map(|order| manual::write_item(instance, order));
+            let items = orders.chain(manual::wait_item(instance, at)).collect();
             Part { title: instance.title(), items, told: Vec::new() }
         }
         // An earlier step has to run first, so this is the same as on a new pair.
@@ -103,7 +103,7 @@ fn items(text: &mut String, shell: &mut Shell, action: &PlannedAction, part: &Pa
     let kind = action.any().map_or("order", |action| action.kind());
     let _ = writeln!(text, "\n# {}", one_line(&part.title));
     for (place, item) in part.items.iter().enumerate() {
-        let asks = matches!(item.what, What::Decide(_));
+        let asks = matches!(item.what, Instruction::Decide(_));
         if asks {
             text.push_str("# This part ends with a question.\n");
         }
@@ -153,11 +153,11 @@ fn header(setup: &Setup, view: &View<'_>, passwords: &[(String, String)]) -> Str
     text.push_str("    case $1 in\n");
     for (label, reach, name) in nodes.chain(witness) {
         let command = match reach {
-            Reach::Local => "sh -c \"$2\"".to_owned(),
-            Reach::Ssh { user, host, port } => {
+            Connection::Local => "sh -c \"$2\"".to_owned(),
+            Connection::Ssh { user, host, port } => {
                 let sudo = if user == "root" { "" } else { "sudo -n " };
-                let places = [("-F", &setup.places.ssh_config), ("-i", &setup.places.identity)];
-                let given = places.into_iter().filter_map(|(option, path)| Some((option, path.as_ref()?)));
+                let global_options = [("-F", &setup.global_options.ssh_config), ("-i", &setup.global_options.identity)];
+                let given = global_options.into_iter().filter_map(|(option, path)| Some((option, path.as_ref()?)));
                 let given: String = given
                     .map(|(option, path)| format!("{option} {} ", quote::word(&path.display().to_string())))
                     .collect();
@@ -179,7 +179,8 @@ fn passwords(setup: &Setup) -> Result<Vec<(String, String)>> {
     let mut answers: Answers = match setup.file() {
         Some(file) => {
             let (text, design) = (load::read(file)?.0, Some(setup.answers.design()));
-            load::named(&text, file, Values::Leave, &std::collections::BTreeMap::new(), false, design)?.answers
+            load::with_references(&text, file, Values::Leave, &std::collections::BTreeMap::new(), false, design)?
+                .answers
         }
         None => setup.answers.clone(),
     };

@@ -15,9 +15,9 @@ use anyhow::Result;
 use console::Term;
 
 use crate::command::{print, print_json};
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::problem::PAIR_OPTIONS;
 use crate::exit;
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::trouble::PAIR_OPTIONS;
 use crate::node::{Pair, quote};
 use crate::run::setup::Setup;
 
@@ -46,7 +46,7 @@ pub struct Options {
 }
 
 /// Everything that is shown.
-pub struct Shown<'a> {
+pub struct StatusReport<'a> {
     pub setup: &'a Setup,
     pub status: ClusterStatus,
     /// What differs from the answers.
@@ -55,7 +55,7 @@ pub struct Shown<'a> {
     pub checkpoints: Vec<Checkpoint>,
 }
 
-impl Shown<'_> {
+impl StatusReport<'_> {
     /// Adds the differences between the nodes and the answers.
     fn compare(&mut self, pair: &Pair, options: Options) {
         // The comparison needs both nodes, and with one of them down there is something more urgent.
@@ -64,7 +64,7 @@ impl Shown<'_> {
         } else if self.status.under_way.iter().any(|run| !run.passing.is_empty()) {
             Drift::NotLooked("a change is under way".to_owned())
         } else if pair.present().all(|(at, _)| self.status.nodes[at].is_ok()) {
-            Drift::look(self.setup, pair)
+            Drift::query(self.setup, pair)
         } else {
             Drift::NotLooked("a node can't be reached".to_owned())
         };
@@ -74,7 +74,7 @@ impl Shown<'_> {
     fn code(&self) -> u8 {
         if self.status.unreachable() {
             exit::UNREACHABLE
-        } else if self.status.troubles.is_empty() && !self.status.is_busy() && self.drift.is_none() {
+        } else if self.status.problems.is_empty() && !self.status.is_busy() && self.drift.is_none() {
             exit::DONE
         } else {
             exit::STEP_FAILED
@@ -86,7 +86,7 @@ impl Shown<'_> {
 /// journal can't be read.
 pub fn run(setup: &Setup, options: Options) -> Result<u8> {
     let Some(pause) = options.watch else {
-        let pair = setup.connect_what_answers()?;
+        let pair = setup.connect_available_read_only()?;
         let mut shown = health(setup, &pair, options)?;
         // The comparison takes most of the time, and a person should not wait for it. A program gets a first line that includes it.
         if options.format == Format::Text && Term::stdout().is_term() {
@@ -104,7 +104,7 @@ pub fn run(setup: &Setup, options: Options) -> Result<u8> {
     let term = Term::stdout();
     let mut connected: Option<Pair> = None;
     loop {
-        let pair = connected.take().map_or_else(|| setup.connect_what_answers(), Ok)?;
+        let pair = connected.take().map_or_else(|| setup.connect_available_read_only(), Ok)?;
         let mut shown = health(setup, &pair, options)?;
         shown.compare(&pair, options);
         if shown.status.nodes.iter().all(Result::is_ok) {
@@ -119,40 +119,50 @@ pub fn run(setup: &Setup, options: Options) -> Result<u8> {
     }
 }
 
-fn health<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>> {
-    let mut status = ClusterStatus::look(&setup.answers, pair);
-    status.excuse_passing_states();
+fn health<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<StatusReport<'a>> {
+    let mut status = ClusterStatus::query(&setup.answers, pair);
+    status.separate_expected_problems();
     complete_advice(setup, &mut status, options.format == Format::Json);
-    Ok(Shown { setup, status, drift: Drift::NotLooked("--health".to_owned()), checkpoints: checkpoints::all(setup)? })
+    Ok(StatusReport {
+        setup,
+        status,
+        drift: Drift::NotLooked("--health".to_owned()),
+        checkpoints: checkpoints::all(setup)?,
+    })
 }
 
 /// Returns the status as `status --health --format json` prints it, but without the checkpoints.
 pub fn as_json(setup: &Setup, mut status: ClusterStatus) -> serde_json::Value {
-    status.excuse_passing_states();
+    status.separate_expected_problems();
     complete_advice(setup, &mut status, true);
-    json::render(&Shown { setup, status, drift: Drift::NotLooked("--health".to_owned()), checkpoints: Vec::new() })
+    json::render(&StatusReport {
+        setup,
+        status,
+        drift: Drift::NotLooked("--health".to_owned()),
+        checkpoints: Vec::new(),
+    })
 }
 
 /// Completes the hapair commands in the remedies, so that they can be run unchanged. `--confirm` is added only for a
 /// program, which has no terminal to be prompted on.
 fn complete_advice(setup: &Setup, status: &mut ClusterStatus, for_a_program: bool) {
     let options = setup.config.as_ref().map(|config| quote::line(&config.options));
-    for mend in status.troubles.iter_mut().flat_map(|trouble| &mut trouble.mend) {
+    for remedy in status.problems.iter_mut().flat_map(|problem| &mut problem.remedies) {
         if let Some(options) = &options {
-            mend.command = mend.command.replace(&format!(" {PAIR_OPTIONS}"), format!(" {options}").trim_end());
+            remedy.command = remedy.command.replace(&format!(" {PAIR_OPTIONS}"), format!(" {options}").trim_end());
         }
-        if let Some(name) = mend.confirm.as_ref().filter(|_| for_a_program) {
-            mend.command = format!("{} --confirm {}", mend.command, quote::word(name));
+        if let Some(name) = remedy.confirm.as_ref().filter(|_| for_a_program) {
+            remedy.command = format!("{} --confirm {}", remedy.command, quote::word(name));
         }
     }
 }
 
-fn show(shown: &Shown<'_>, format: Format) -> Result<()> {
+fn show(shown: &StatusReport<'_>, format: Format) -> Result<()> {
     let text = render(shown, format);
     if format == Format::Json { print_json(&text) } else { print(&text) }
 }
 
-fn render(shown: &Shown<'_>, format: Format) -> String {
+fn render(shown: &StatusReport<'_>, format: Format) -> String {
     match format {
         Format::Text => text::render(shown),
         Format::Json => format!("{:#}\n", json::render(shown)),

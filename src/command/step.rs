@@ -6,10 +6,10 @@ use anyhow::{Result, bail};
 
 use crate::exit::WrongUsage;
 use crate::node::Pair;
-use crate::plan::action::{Memory, State};
+use crate::plan::action::{JournalFacts, State};
 use crate::plan::step::{Catalog, Step};
 use crate::plan::{Plan, PlannedStep};
-use crate::run::engine::{Judged, judge};
+use crate::run::engine::{EvaluatedAction, evaluate};
 use crate::run::failure::{Failure, refused};
 
 /// Looks up a step by its id. The error message for an unknown id lists all steps.
@@ -37,11 +37,11 @@ pub struct Missing {
 ///
 /// # Errors
 /// A [`Failure`] with exit code 5 if a node can't be queried.
-pub fn missing(pair: &Pair, plan: &Plan, id: &str, memory: &Memory) -> Result<Vec<Missing>, Failure> {
+pub fn missing(pair: &Pair, plan: &Plan, id: &str, memory: &JournalFacts) -> Result<Vec<Missing>, Failure> {
     let needed = needed(plan, id);
     let steps = plan.steps.iter().filter(|step| needed.contains(step.step.id.as_str()));
     let mut missing: Vec<Missing> = Vec::new();
-    for Judged { step, action, at, state } in judge(pair, steps, memory)? {
+    for EvaluatedAction { step, action, at, state } in evaluate(pair, steps, memory)? {
         let what = match state {
             State::Satisfied => continue,
             State::Drift(change) => change.summary,

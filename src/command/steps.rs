@@ -6,7 +6,7 @@ use crate::pair::facts::Depth;
 use crate::plan::PlannedStep;
 use crate::plan::action::State;
 use crate::plan::step::Catalog;
-use crate::run::engine::Judged;
+use crate::run::engine::EvaluatedAction;
 use crate::run::session::Session;
 use crate::run::setup::Setup;
 
@@ -45,7 +45,7 @@ pub(crate) fn columns<const N: usize>(rows: &[[String; N]]) -> String {
 
 /// Queries the state of each step. Fails if a node can't be reached.
 pub fn states(setup: &Setup) -> Result<Vec<StepState>> {
-    let session = Session::to_look(setup, setup.connect(false)?, Depth::Plan)?;
+    let session = Session::for_query(setup, setup.connect(false)?, Depth::Plan)?;
     let plan = session.plan()?;
     let start = |step: &PlannedStep| StepState {
         id: step.step.id.clone(),
@@ -54,7 +54,7 @@ pub fn states(setup: &Setup) -> Result<Vec<StepState>> {
         missing: step.skipped.clone(),
     };
     let mut found: Vec<StepState> = plan.steps.iter().map(start).collect();
-    for Judged { step, action, at, state } in session.judge(&plan)? {
+    for EvaluatedAction { step, action, at, state } in session.evaluate(&plan)? {
         let (word, why) = match state {
             State::Satisfied => continue,
             State::Drift(change) => ("to do", change.summary),

@@ -9,11 +9,11 @@ use crate::node::{At, Cmd, Pair};
 use crate::plan::action::Action;
 use crate::plan::action::file::RECORDED;
 use crate::plan::action::file::before::{NOT_MOUNTED, changed_since};
-use crate::plan::action::undoing::Known;
-use crate::plan::action::{Memory, State, ssh_key};
+use crate::plan::action::undoing::UndoFacts;
+use crate::plan::action::{JournalFacts, State, ssh_key};
 use crate::plan::undo::{self, Undo};
 use crate::plan::{Plan, PlannedAction, PlannedStep};
-use crate::run::engine::{Judged, judge};
+use crate::run::engine::{EvaluatedAction, evaluate};
 use crate::run::failure::{Failure, refused, unanswered};
 use crate::run::journal::{self, Line};
 use crate::run::setup::Setup;
@@ -33,11 +33,11 @@ pub fn run(setup: &Setup, until: Option<&str>, options: &Options<'_>) -> Result<
     root_key::install(setup, options.dry_run)?;
     let runner = Runner::begin(setup, "undo", options)?;
     let (session, _) = runner.survey_with(&Setup::connect)?;
-    let Undo { mut plan, left } = prepared(&session.pair, &session.plan()?, until, &runner.history()?)?;
+    let Undo { mut plan, left } = undo_plan(&session.pair, &session.plan()?, until, &runner.history()?)?;
     if until.is_none() {
         root_key::remove_last(&mut plan, &setup.answers);
     }
-    let todo = todo(&session.pair, &plan)?;
+    let todo = pending_actions(&session.pair, &plan)?;
     let mut operation = Operation { preview: Some(text(&todo, &left)), ..Operation::new(plan, None) };
     if todo.is_empty() {
         // Nobody has consented to undoing anything that may appear in the meantime.
@@ -57,7 +57,7 @@ pub fn run(setup: &Setup, until: Option<&str>, options: &Options<'_>) -> Result<
 
 /// Returns the plan that undoes the install, and notes about the files that stay because somebody has changed them
 /// since. Fails with exit code 5 if a node can't be queried.
-pub fn prepared(pair: &Pair, plan: &Plan, until: Option<&str>, lines: &[Line]) -> Result<Undo, Failure> {
+pub fn undo_plan(pair: &Pair, plan: &Plan, until: Option<&str>, lines: &[Line]) -> Result<Undo, Failure> {
     let names = pair.0.each_ref().map(|node| node.name.clone());
     let paths = At::BOTH.map(|at| {
         let mut paths = written(plan, at);
@@ -97,7 +97,11 @@ pub fn prepared(pair: &Pair, plan: &Plan, until: Option<&str>, lines: &[Line]) -
             }
         }
     }
-    let known = Known { public_keys, cluster_on_second: has_cluster == [false, true], begun: journal::begun(lines) };
+    let known = UndoFacts {
+        public_keys,
+        cluster_on_second: has_cluster == [false, true],
+        begun: journal::started_actions(lines),
+    };
     let mut undo = undo::plan(plan, until, &names, &known);
     let taken_back = |step: &PlannedStep| undo.plan.steps.iter().any(|back| back.step.id == step.step.id);
     let trusts = |step: &PlannedStep| step.actions.iter().any(|a| matches!(a.any(), Some(Action::SshTrust(_))));
@@ -138,10 +142,10 @@ fn written(plan: &Plan, at: At) -> Vec<(String, String)> {
 /// # Errors
 /// A [`Failure`] with exit code 5 if a node can't be queried, or 4 if it is impossible to tell whether there is
 /// something to undo.
-pub fn todo(pair: &Pair, plan: &Plan) -> Result<Vec<(String, String)>, Failure> {
-    let judged = judge(pair, &plan.steps, &Memory::default())?;
+pub fn pending_actions(pair: &Pair, plan: &Plan) -> Result<Vec<(String, String)>, Failure> {
+    let judged = evaluate(pair, &plan.steps, &JournalFacts::default())?;
     let title = |action: &PlannedAction| action.any().map(|action| action.title()).unwrap_or_default();
-    for Judged { step, action, at, state } in &judged {
+    for EvaluatedAction { step, action, at, state } in &judged {
         let why = match state {
             State::Unknown(why) => why,
             State::Refused(refusal) => &refusal.what,
@@ -154,10 +158,10 @@ pub fn todo(pair: &Pair, plan: &Plan) -> Result<Vec<(String, String)>, Failure> 
              without --until, everything is undone, even if the cluster is down",
         ));
     }
-    let open: Vec<Judged<'_>> = judged.into_iter().filter(|judged| judged.state != State::Satisfied).collect();
-    let same_action = |one: &Judged<'_>, next: &Judged<'_>| std::ptr::eq(one.action, next.action);
-    let line = |nodes: &[Judged<'_>]| {
-        let Judged { step, action, .. } = nodes[0];
+    let open: Vec<EvaluatedAction<'_>> = judged.into_iter().filter(|judged| judged.state != State::Satisfied).collect();
+    let same_action = |one: &EvaluatedAction<'_>, next: &EvaluatedAction<'_>| std::ptr::eq(one.action, next.action);
+    let line = |nodes: &[EvaluatedAction<'_>]| {
+        let EvaluatedAction { step, action, .. } = nodes[0];
         let names: Vec<&str> = nodes.iter().map(|judged| pair.at(judged.at).name.as_str()).collect();
         let on = if action.is_pair() { String::new() } else { format!("{}: ", names.join(", ")) };
         (step.step.id.clone(), format!("{on}{}", title(action)))

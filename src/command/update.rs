@@ -12,21 +12,21 @@ use super::node::{self, LIVE_MIGRATION, MEMORY_SHORT, NodeOperation};
 use super::operation::sequence::{Sequence, Turn, Turns};
 use super::operation::{Operation, Options, Runner};
 use crate::answers::{Answers, HypervisorKind, Layout};
+use crate::diagnosis::status::problem::Property;
+use crate::diagnosis::status::{ClusterStatus, proof};
 use crate::exit;
-use crate::judge::status::trouble::Property;
-use crate::judge::status::{ClusterStatus, proof};
 use crate::node::At;
 use crate::plan::Plan;
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::{Failure, refused};
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 const HEALTH: &str = "health";
 /// The preconditions that `--ignore` can waive.
 pub const CHECKS: &[&str] = &[HEALTH, LIVE_MIGRATION, MEMORY_SHORT];
 
-const NEEDS: Needs = Needs::Both("an update needs both nodes");
+const NEEDS: RequiredNodes = RequiredNodes::Both("an update needs both nodes");
 
 /// Updates both nodes, and returns the exit code.
 ///
@@ -40,11 +40,11 @@ pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
 fn stages(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let names = setup.answers.names();
     let runner = Runner::begin(setup, "update", options)?;
-    let session = runner.live(&Setup::connect_even_one, NEEDS)?;
+    let session = runner.live(&Setup::connect_available, NEEDS)?;
     let [first, second] = At::both(|at| Pending::read(&session.pair, at, &[]));
     let pending = [first?, second?];
     release::refuse_unfinished(&session.pair, &pending)?;
-    let status = ClusterStatus::look(&setup.answers, &session.pair);
+    let status = ClusterStatus::query(&setup.answers, &session.pair);
     let (open, begun) = (At::BOTH.map(|at| !pending[at].is_empty()), At::BOTH.map(|at| pending[at].begun.is_some()));
     let turns = Turns::new(setup, &status, "update", open, begun);
     let Some(&at) = turns.nodes.first() else {
@@ -76,10 +76,10 @@ fn stages(setup: &Setup, options: &Options<'_>) -> Result<u8> {
 
 /// Checks the pair's health before a node's turn starts.
 fn require_health(setup: &Setup, status: &ClusterStatus) -> Result<(), Failure> {
-    let troubles: Vec<&str> =
+    let problems: Vec<&str> =
         status.causes().filter(|it| !it.kind.has(Property::AllowsUpdate)).map(|it| it.what.as_str()).collect();
-    if !troubles.is_empty() && !setup.ignores(HEALTH) {
-        let what = format!("the pair is not healthy: {}", troubles.join("; "));
+    if !problems.is_empty() && !setup.ignores(HEALTH) {
+        let what = format!("the pair is not healthy: {}", problems.join("; "));
         return Err(refused(None, what, "`hapair status` says what to do; --ignore health updates all the same"));
     }
     Ok(())

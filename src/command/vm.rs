@@ -23,15 +23,15 @@ use anyhow::Result;
 use super::operation::{Edit, Operation, Options, Runner};
 use crate::answers::{HypervisorKind, Layout, Vm};
 use crate::command::{alone, answers_file};
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit::WrongUsage;
-use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd, Pair};
-use crate::pair::drbd::VOLUMES;
+use crate::pair::drbd::VOLUME_MINOR_STEP;
 use crate::pair::lvm::{self, Lvm};
 use crate::plan::variables::{mirror, volumes};
 use crate::plan::vm::{Disks, POOL_RESERVE, VmOperation, VmState};
 use crate::run::failure::{Failure, refused, unreachable};
-use crate::run::session::{Needs, Session};
+use crate::run::session::{RequiredNodes, Session};
 use crate::run::setup::Setup;
 
 /// Default name of a snapshot: the current minute.
@@ -56,15 +56,15 @@ pub fn run(setup: &Setup, name: &str, request: &VmOperation, options: &Options<'
     };
     let runner = Runner::begin(setup, &format!("vm {} {name}", request.verb()), options)?;
     let session = if request.changes_disks() {
-        let session =
-            runner.live(&alone::connect, Needs::Present("a change to a disk needs each node of the cluster"))?;
+        let session = runner
+            .live(&alone::connect, RequiredNodes::Present("a change to a disk needs each node of the cluster"))?;
         session.refuse_behind()?;
         session
     } else {
         let is_move = matches!(request, VmOperation::Move(_));
         runner.live(
-            &Setup::connect_even_one,
-            if is_move { Needs::Both("a move needs both nodes") } else { Needs::Either },
+            &Setup::connect_available,
+            if is_move { RequiredNodes::Both("a move needs both nodes") } else { RequiredNodes::Either },
         )?
     };
     if !matches!(request, VmOperation::Stop | VmOperation::PowerOff) {
@@ -123,7 +123,7 @@ fn no_cluster(why: Option<&String>) -> Failure {
 pub(crate) fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<VmState<'a>, Failure> {
     let (answers, nodes) = (&session.setup.answers, session.setup.answers.names());
     let per_vm = answers.storage.layout == Layout::DrbdPerVm;
-    let (status, pools) = ClusterStatus::quick_look(answers, &session.pair, per_vm.then(|| lvm::look("")).as_ref());
+    let (status, pools) = ClusterStatus::quick_query(answers, &session.pair, per_vm.then(|| lvm::query("")).as_ref());
     for at in At::BOTH.into_iter().filter(|at| session.absent != Some(*at)) {
         status.nodes[at].as_ref().map_err(|lost| unreachable(nodes[at], lost))?;
     }
@@ -135,7 +135,7 @@ pub(crate) fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<Vm
     let resource = status.mirrors.iter().find(|found| found.resource == mirror(name));
     let device = |at: At, number: u32| resource?.on(at)?.volumes.iter().find(|it| it.number == number)?.device.clone();
     let drbd = At::BOTH.map(|at| volumes.iter().map(|number| device(at, *number)).collect::<Vec<_>>());
-    let minor = drbd.iter().flatten().flatten().find_map(|device| device.minor).unwrap_or(0) % VOLUMES;
+    let minor = drbd.iter().flatten().flatten().find_map(|device| device.minor).unwrap_or(0) % VOLUME_MINOR_STEP;
     Ok(VmState {
         name,
         nodes,

@@ -1,8 +1,8 @@
 //! What a pair is equipped with, and which parts of a drill it can run.
 
 use crate::answers::{Answers, FencingMethod, Layout};
-use crate::judge::status::{ClusterStatus, Device};
-use crate::plan::variables::live;
+use crate::diagnosis::status::{ClusterStatus, Device};
+use crate::plan::variables::supports_live_migration;
 use crate::run::outcome::Part;
 
 /// The equipment of a pair, as far as parts of a drill depend on it.
@@ -33,7 +33,7 @@ impl Capabilities {
             Err("fencing is off".to_owned())
         } else if let Some(node) = answers.nodes.iter().find(|node| !served(&node.name)) {
             Err(format!("no fencing device runs on {}", node.name))
-        } else if method.uses_ssh() && !answers.throw_away() {
+        } else if method.uses_ssh() && !answers.is_rehearsal() {
             Err("fencing uses SSH, which can't switch off a dead node".to_owned())
         } else {
             Ok(())
@@ -48,7 +48,7 @@ impl Capabilities {
             fencing_apart,
             bmcs: bmcs(method),
             second_link: answers.nodes.iter().all(|node| node.second_address.is_some()),
-            live: live(answers),
+            live: supports_live_migration(answers),
             mirrored: answers.storage.layout == Layout::DrbdPerVm,
         }
     }
@@ -56,7 +56,7 @@ impl Capabilities {
     /// The best capabilities that a pair can have after it is repaired. Used for a pair that an interrupted drill left
     /// broken, so fencing that is currently down is ignored.
     #[must_use]
-    pub fn once_mended(answers: &Answers, status: &ClusterStatus) -> Self {
+    pub fn after_repair(answers: &Answers, status: &ClusterStatus) -> Self {
         let mut status = status.clone();
         status.fencing.enabled = Some(true);
         let nodes = answers.nodes.iter().map(|node| node.name.clone()).collect();
@@ -189,12 +189,12 @@ mod tests {
         let here = std::path::Path::new("pair.yaml");
         let load = crate::answers::load::text(file, here, here, &|_| None, crate::answers::load::Secrets::Leave);
         let mut answers = load.unwrap().answers;
-        let gone = || Err(crate::node::Lost::Unreachable("off".to_owned()));
-        let status = ClusterStatus::judge(&answers, [gone(), gone()]);
+        let gone = || Err(crate::node::TransportError::Unreachable("off".to_owned()));
+        let status = ClusterStatus::evaluate(&answers, [gone(), gone()]);
         assert!(Capabilities::new(&answers, &status).refuse(Part::Power).is_some());
-        assert_eq!(Capabilities::once_mended(&answers, &status).refuse(Part::FencingDead), None);
+        assert_eq!(Capabilities::after_repair(&answers, &status).refuse(Part::FencingDead), None);
         // What the answers themselves rule out stays ruled out.
         answers.fencing.method = FencingMethod::Ssh;
-        assert!(Capabilities::once_mended(&answers, &status).refuse(Part::Power).is_some());
+        assert!(Capabilities::after_repair(&answers, &status).refuse(Part::Power).is_some());
     }
 }

@@ -10,7 +10,7 @@ pub use shared::start;
 
 use std::time::Duration;
 
-use super::order::Order;
+use super::order::DrillCommand;
 use crate::answers::{HypervisorKind, Layout};
 use crate::node::{At, Cmd};
 use crate::plan::platform::Platform;
@@ -39,10 +39,10 @@ const RANGES: &str = r#"exec awk '
 
 /// The commands that remove the counter and everything it wrote. A pair whose VMs are stand-ins keeps the agent.
 #[must_use]
-pub fn remove(setup: &Setup, platform: &Platform) -> Vec<Order> {
+pub fn remove(setup: &Setup, platform: &Platform) -> Vec<DrillCommand> {
     let stand_ins = setup.answers.hypervisor.kind == HypervisorKind::StandIn;
     let objects = [ID, "hapair-drill-with-fs", "hapair-drill-after-fs", "drbd-fence-by-handler-hapair-drill"];
-    let take_out = Order::new(
+    let take_out = DrillCommand::new(
         At::First,
         format!("stop {ID} and remove it from the CIB"),
         Cmd::write_sh(REMOVE, objects).timeout(Duration::from_secs(300)),
@@ -57,7 +57,7 @@ pub fn remove(setup: &Setup, platform: &Platform) -> Vec<Order> {
 /// A read that succeeds if a killed drill left part of the counter behind: its resource in the CIB, its mirror, or its
 /// acknowledgements on this node.
 #[must_use]
-pub fn there() -> Cmd {
+pub fn leftovers_query() -> Cmd {
     let script = "[ -e \"$2\" ] || [ -e \"$3\" ] || cibadmin -Q --xpath \"//primitive[@id='$1']\" >/dev/null 2>&1";
     Cmd::read_sh(script, [ID, ACKS, mirrored::RESOURCE_FILE])
 }

@@ -31,7 +31,7 @@ impl fmt::Display for Plug {
 /// Causes faults at the machines themselves, instead of by commands on the nodes.
 pub trait FaultInjector {
     /// Whether this injector can unplug connections. If not, commands on the nodes do the same job.
-    fn pulls(&self) -> bool {
+    fn can_unplug(&self) -> bool {
         false
     }
 
@@ -41,13 +41,13 @@ pub trait FaultInjector {
     }
 
     /// Called repeatedly while the drill waits for something.
-    fn meanwhile(&mut self) -> Result<()> {
+    fn on_wait(&mut self) -> Result<()> {
         Ok(())
     }
 }
 
 /// The injector for a real pair, which does nothing.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Nobody;
+pub struct NoInjector;
 
-impl FaultInjector for Nobody {}
+impl FaultInjector for NoInjector {}

@@ -7,7 +7,7 @@ use crate::node::At;
 use crate::run::outcome::Pause;
 
 /// After this many seconds without an acknowledgement the service counts as down. The counter writes ten times a second.
-pub const AWAY: f64 = 1.0;
+pub const OUTAGE_SECONDS: f64 = 1.0;
 
 /// A write that was acknowledged.
 #[derive(Debug, Clone, PartialEq)]
@@ -48,7 +48,7 @@ impl Ledger {
 
     /// Records a line in which a node acknowledges a write. `now` is the arrival time, in seconds since the drill
     /// started. Any other line is ignored, and a line that arrives twice counts once.
-    pub fn hear(&mut self, node: At, line: &str, now: f64) {
+    pub fn record_ack(&mut self, node: At, line: &str, now: f64) {
         let words: Vec<&str> = line.split(' ').collect();
         let ["ack", number, "boot_id", id, "at", uptime] = words.as_slice() else { return };
         let (Ok(number), Ok(uptime)) = (number.parse::<u64>(), uptime.parse::<f64>()) else { return };
@@ -100,7 +100,7 @@ impl Ledger {
         nodes
     }
 
-    /// Pauses of at least [`AWAY`] between two times, each from the last acknowledgement before it to the first one after it.
+    /// Pauses of at least [`OUTAGE_SECONDS`] between two times, each from the last acknowledgement before it to the first one after it.
     #[must_use]
     pub fn pauses(&self, from: f64, to: f64) -> Vec<Pause> {
         let mut times: Vec<f64> = self.acks.iter().map(|ack| self.at(ack)).collect();
@@ -110,7 +110,7 @@ impl Ledger {
         let mut pauses = Vec::new();
         let mut last = before;
         for at in inside.chain([to]) {
-            if at - last >= AWAY {
+            if at - last >= OUTAGE_SECONDS {
                 pauses.push(Pause { from: last.max(from), to: at });
             }
             last = at;
@@ -225,12 +225,12 @@ mod tests {
         for tick in 0..20u32 {
             let late = if tick == 5 { 0.4 } else { 0.02 };
             let uptime = 100.0 + f64::from(tick) / 10.0;
-            ledger.hear(At::First, &format!("ack {tick} boot_id {A} at {uptime:.2}"), uptime - 90.0 + late);
+            ledger.record_ack(At::First, &format!("ack {tick} boot_id {A} at {uptime:.2}"), uptime - 90.0 + late);
         }
         // After 12 s the second node takes over. It booted at another time.
         for tick in 20..40u32 {
             let uptime = 5.0 + f64::from(tick - 20) / 10.0;
-            ledger.hear(At::Second, &format!("ack {tick} boot_id {B} at {uptime:.2}"), uptime + 18.92);
+            ledger.record_ack(At::Second, &format!("ack {tick} boot_id {B} at {uptime:.2}"), uptime + 18.92);
         }
         ledger
     }
@@ -279,9 +279,9 @@ mod tests {
     fn a_counter_that_was_removed_no_longer_counts() {
         let mut ledger = heard();
         ledger.forget();
-        ledger.hear(At::First, &format!("ack 20 boot_id {A} at 102.00"), 12.0);
+        ledger.record_ack(At::First, &format!("ack 20 boot_id {A} at 102.00"), 12.0);
         assert_eq!(ledger.last(), None);
-        ledger.hear(At::First, "ack 1 boot_id cccccccc-0000-0000-0000-000000000000 at 110.00", 20.0);
+        ledger.record_ack(At::First, "ack 1 boot_id cccccccc-0000-0000-0000-000000000000 at 110.00", 20.0);
         let lost = ledger.lost(&OnDisk::default());
         assert_eq!((ledger.count(0.0, 100.0), lost.len(), lost[0].first, lost[0].count()), (1, 1, 1, 1));
     }
@@ -290,9 +290,9 @@ mod tests {
     fn a_line_that_arrives_twice_counts_once() {
         let mut ledger = heard();
         let before = ledger.clone();
-        ledger.hear(At::Second, &format!("ack 25 boot_id {B} at 5.50"), 70.0);
-        ledger.hear(At::Second, "alive", 71.0);
-        ledger.hear(At::Second, "ack x boot_id y at z", 71.0);
+        ledger.record_ack(At::Second, &format!("ack 25 boot_id {B} at 5.50"), 70.0);
+        ledger.record_ack(At::Second, "alive", 71.0);
+        ledger.record_ack(At::Second, "ack x boot_id y at z", 71.0);
         assert_eq!(ledger, before);
     }
 

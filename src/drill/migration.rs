@@ -34,7 +34,7 @@ impl Sink for Discard {
 
 impl Migration {
     /// The equivalent `hapair` command line.
-    pub fn typed(&self, answers: &Answers) -> String {
+    pub fn command_line(&self, answers: &Answers) -> String {
         format!("hapair vm move {} {}", self.id, answers.names()[self.to])
     }
 
@@ -46,7 +46,7 @@ impl Migration {
         let nodes = setup.answers.names();
         let invocation = move_invocation(&self.id, nodes, self.to.peer(), self.to);
         let rendered =
-            Library::load(setup.places.steps_dir.as_deref())?.render(&invocation, &setup.templates, nodes)?;
+            Library::load(setup.global_options.steps_dir.as_deref())?.render(&invocation, &setup.templates, nodes)?;
         Ok(Engine::new(pair, &Mutex::new(Discard), cancel, String::new()).run(&rendered.plan, None))
     }
 }

@@ -4,14 +4,14 @@ use crate::node::{At, Cmd};
 
 /// A command on a node.
 #[derive(Debug, Clone)]
-pub struct Order {
+pub struct DrillCommand {
     pub at: At,
     /// The command as you would type it, or a description where that is shorter.
     pub typed: String,
     pub cmd: Cmd,
 }
 
-impl Order {
+impl DrillCommand {
     /// A command that is shown to the user as `typed`.
     pub fn new(at: At, typed: impl Into<String>, cmd: Cmd) -> Self {
         Self { at, typed: typed.into(), cmd }

@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result};
 use serde_json::{Value, json};
 
 use crate::run::atomic;
-use crate::run::outcome::{Moment, Outcome, Verdict};
+use crate::run::outcome::{Outcome, StateChange, Verdict};
 use crate::run::setup::Setup;
 use crate::ui::report::drilled::precise;
 use crate::ui::report::words::duration;
@@ -65,7 +65,7 @@ fn part(outcome: &Outcome) -> Value {
         "id": outcome.part.id(),
         "title": outcome.part.title(),
         "expected": outcome.part.expected(),
-        "restored": outcome.part.restored(),
+        "restored": outcome.part.recovery_description(),
         "verdict": outcome.verdict.word(),
         "why": why,
         "began": format!("{:.0}", outcome.began),
@@ -81,7 +81,7 @@ fn part(outcome: &Outcome) -> Value {
         "moved": outcome.moved,
         "booted": outcome.booted,
         "fenced": outcome.fenced,
-        "takeover": outcome.takeover.map(|takeover| takeover.words()),
+        "takeover": outcome.takeover.map(|takeover| takeover.describe()),
         "after": outcome.drbd.iter().chain(&outcome.ocfs2).collect::<Vec<_>>(),
         "redundant": outcome.redundant_after.map_or_else(|| "not".to_owned(), duration),
         "picture": picture(outcome),
@@ -114,7 +114,7 @@ fn picture(outcome: &Outcome) -> Value {
         }
     }
     for name in names {
-        let moments: Vec<&Moment> = outcome.story.iter().filter(|moment| moment.lane == name).collect();
+        let moments: Vec<&StateChange> = outcome.story.iter().filter(|moment| moment.lane == name).collect();
         let pieces: Vec<Value> = moments
             .iter()
             .enumerate()

@@ -3,13 +3,13 @@
 
 mod amiss;
 mod lost;
-mod mend;
 mod moved;
 mod pulled;
+mod repair;
 mod survivor;
 mod until;
 
-pub use mend::mends;
+pub use repair::remedies;
 
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
@@ -19,29 +19,29 @@ use super::guest;
 use super::injector::FaultInjector;
 use super::ledger::{Loss, OnDisk};
 use super::mirror::Mirror;
-use super::order::Order;
+use super::order::DrillCommand;
 use super::stage::{ScenarioContext, Stage, Until, read_device};
-use super::unfinished::Unfinished;
-use super::watch::{Now, Watch, drbd_state, mount_state};
+use super::unfinished::UnfinishedDrill;
+use super::watch::{PairSnapshot, Watch, drbd_state, mount_state};
 use crate::change::{Change, Risk};
 use crate::node::{At, Pair};
 use crate::plan::platform::Platform;
 use crate::run::cancel::Cancel;
 use crate::run::event::Event;
 use crate::run::failure::{Failure, failed, unreachable};
-use crate::run::outcome::{Done, Outcome, Part, Pause, Verdict};
+use crate::run::outcome::{ExecutedCommand, Outcome, Part, Pause, Verdict};
 use crate::run::setup::Setup;
 
 /// Maximum seconds until a pair is healthy again: enough for a boot and a resynchronisation.
-const HEALTHY: f64 = 3600.0;
+const RECOVERY_TIMEOUT: f64 = 3600.0;
 /// Maximum seconds for the cluster to start the counter.
 const START: f64 = 300.0;
 /// Seconds of normal operation to record before the fault.
 const NORMAL: f64 = 3.0;
 /// Pause between two checks.
-const EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How often the drill reports that it is still waiting.
-const SPEAK: Duration = Duration::from_secs(5);
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Why a drill ended early.
 #[derive(Debug)]
@@ -96,9 +96,9 @@ impl Drill<'_> {
     ///
     /// # Errors
     /// Why the drill ended early. The results so far are in `kept`.
-    pub fn all(&self, parts: &[Part], kept: &mut Unfinished) -> Result<(), Stop> {
+    pub fn all(&self, parts: &[Part], kept: &mut UnfinishedDrill) -> Result<(), Stop> {
         if parts.iter().any(|part| self.capabilities.refuse(*part).is_none()) {
-            self.guest()?;
+            self.start_counter()?;
         }
         for (index, part) in parts.iter().copied().enumerate() {
             if kept.outcomes.iter().any(|outcome| outcome.part == part) {
@@ -114,16 +114,16 @@ impl Drill<'_> {
             if let Some(why) = self.capabilities.refuse(part) {
                 (self.emit)(&Event::StepSkipped { step: part.id().to_owned(), why: why.clone() })?;
                 kept.add(Outcome::skipped(part, &why));
-                kept.keep(&self.setup.state)?;
+                kept.save(&self.setup.state)?;
                 continue;
             }
             kept.running = Some(part);
-            kept.keep(&self.setup.state)?;
+            kept.save(&self.setup.state)?;
             let began = Instant::now();
             let outcome = self.part(part)?;
             kept.running = None;
             kept.add(outcome.clone());
-            kept.keep(&self.setup.state)?;
+            kept.save(&self.setup.state)?;
             let lost = outcome.lost > 0;
             let seconds = began.elapsed().as_secs_f64();
             (self.emit)(&Event::Measured(Box::new(outcome)))?;
@@ -143,13 +143,13 @@ impl Drill<'_> {
     ///
     /// # Errors
     /// A failure that names what could not be undone, and the commands to undo it.
-    pub fn restore(&mut self, kept: &mut Unfinished) -> Result<(), Stop> {
+    pub fn restore(&mut self, kept: &mut UnfinishedDrill) -> Result<(), Stop> {
         let Some(part) = kept.running else { return Ok(()) };
         self.note(format!("{part} was interrupted: its changes are undone first"))?;
         // Don't wait for the counter, which may have been killed too. It is started again later.
-        self.mend(part, false)?;
+        self.recover(part, false)?;
         kept.running = None;
-        kept.keep(&self.setup.state)?;
+        kept.save(&self.setup.state)?;
         if let Some(status) = self.watch.now().status {
             self.capabilities = Capabilities::new(&self.setup.answers, &status);
         }
@@ -161,8 +161,8 @@ impl Drill<'_> {
     }
 
     /// Starts the counter, after removing a counter that a killed drill left behind.
-    fn guest(&self) -> Result<(), Stop> {
-        let left = At::both(|at| self.pair.at(at).exec(&guest::there()).is_ok_and(|output| output.ok()));
+    fn start_counter(&self) -> Result<(), Stop> {
+        let left = At::both(|at| self.pair.at(at).exec(&guest::leftovers_query()).is_ok_and(|output| output.ok()));
         if left.contains(&true) {
             self.note("an earlier drill left its counter: it is removed first".to_owned())?;
             self.remove_guest()?;
@@ -175,7 +175,7 @@ impl Drill<'_> {
         let counts = self.wait("start", "the counter to start counting", START, |now| now.serves().then_some(()))?;
         counts.ok_or_else(|| {
             let what =
-                format!("the counter ({}) is not counting: {}", guest::ID, self.watch.now().troubles().join("; "));
+                format!("the counter ({}) is not counting: {}", guest::ID, self.watch.now().problems().join("; "));
             failed(None, what, "run `crm_mon -1 -f` on a node to see why").into()
         })
     }
@@ -195,7 +195,7 @@ impl Drill<'_> {
         self.pair.at(at).name.clone()
     }
 
-    fn run(&self, order: &Order) -> Result<(), Stop> {
+    fn run(&self, order: &DrillCommand) -> Result<(), Stop> {
         let node = self.pair.at(order.at);
         (self.emit)(&Event::Command { node: node.name.clone(), command: order.typed.clone() })?;
         let output = node.exec(&order.cmd).map_err(|lost| unreachable(&node.name, &lost))?;
@@ -219,7 +219,7 @@ impl Drill<'_> {
         step: &str,
         what: &str,
         limit: f64,
-        mut done: impl FnMut(&Now) -> Option<T>,
+        mut done: impl FnMut(&PairSnapshot) -> Option<T>,
     ) -> Result<Option<T>, Stop> {
         let (began, deadline) = (Instant::now(), self.watch.time() + limit);
         let mut spoken = Instant::now();
@@ -234,10 +234,10 @@ impl Drill<'_> {
             if now.at > deadline {
                 return Ok(None);
             }
-            self.hand.borrow_mut().meanwhile()?;
-            if spoken.elapsed() >= SPEAK {
+            self.hand.borrow_mut().on_wait()?;
+            if spoken.elapsed() >= REPORT_INTERVAL {
                 spoken = Instant::now();
-                let missing = now.troubles();
+                let missing = now.problems();
                 let silent = (!now.serves()).then_some("the counter is not writing");
                 let missing = missing
                     .first()
@@ -253,7 +253,7 @@ impl Drill<'_> {
                     seconds: began.elapsed().as_secs(),
                 })?;
             }
-            std::thread::sleep(EVERY);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -264,13 +264,13 @@ impl Drill<'_> {
         let target = serving(&before)?;
         let began = jiff::Timestamp::now();
         let mut seen: Vec<String> = Vec::new();
-        let mut commands: Vec<Done> = Vec::new();
+        let mut commands: Vec<ExecutedCommand> = Vec::new();
         let mut moved: Vec<String> = Vec::new();
         let start = self.watch.time();
         let known = fencings(&before);
         let count = self.stages(part, &before)?.len();
         self.watch.forget();
-        if part.may_end_a_node() && !self.capabilities.mirrored {
+        if part.may_crash_a_node() && !self.capabilities.mirrored {
             self.run(&read_device(target.peer()))?;
         }
         let what = "a few seconds of normal operation";
@@ -291,7 +291,7 @@ impl Drill<'_> {
             let stage = self.stages(part, &now)?.swap_remove(index).with(&*self.hand.borrow());
             let serving = serving(&now)?;
             let typed = stage.orders.iter().map(|order| order.typed.clone());
-            let moves = stage.migrations.iter().map(|migration| migration.typed(&self.setup.answers));
+            let moves = stage.migrations.iter().map(|migration| migration.command_line(&self.setup.answers));
             let faults: Vec<String> = stage.plugs.iter().map(ToString::to_string).chain(moves).chain(typed).collect();
             (self.emit)(&Event::ActionStarting {
                 step: part.id().to_owned(),
@@ -316,7 +316,7 @@ impl Drill<'_> {
                 }
             }
             for order in &stage.orders {
-                commands.push(Done { node: self.name(order.at), command: order.typed.clone() });
+                commands.push(ExecutedCommand { node: self.name(order.at), command: order.typed.clone() });
                 fault_at.get_or_insert(self.watch.time());
                 match self.run(order) {
                     Err(Stop::Failed(failure)) if matches!(stage.until, Until::Booted(_)) && failure.code.is_none() => {
@@ -330,7 +330,7 @@ impl Drill<'_> {
             }
             moved.extend(self.until(part, stage.until, &now, &mut seen)?);
             if let (Part::MovePower, Until::Booted(at)) = (part, stage.until) {
-                self.run(&self.ground(At::First, &[]).unban(at.peer()))?;
+                self.run(&self.scenario(At::First, &[]).unban(at.peer()))?;
             }
             (self.emit)(&Event::ActionDone {
                 step: part.id().to_owned(),
@@ -342,7 +342,7 @@ impl Drill<'_> {
         }
         let zero = fault_at.unwrap_or(start);
         let held = self.watch.time() - zero;
-        let redundant = self.mend(part, true)?;
+        let redundant = self.recover(part, true)?;
         let after = self.watch.now();
         self.note(format!("{part}: the pair is healthy again, {:.0} s after the fault", (redundant - zero).max(0.0)))?;
         seen.extend(amiss::unnoticed(part, &self.watch.noticed(), held));
@@ -376,30 +376,30 @@ impl Drill<'_> {
                 .map(|at| self.name(at))
                 .collect(),
             fenced: fencings(&after).into_iter().filter(|fencing| !known.contains(fencing)).collect(),
-            takeover: self.takeover(&before, &after, zero),
-            drbd: self.each(&after, |node| drbd_state(node).0, "DRBD"),
+            takeover: self.failover(&before, &after, zero),
+            drbd: self.describe_nodes(&after, |node| drbd_state(node).0, "DRBD"),
             ocfs2: if self.capabilities.mirrored {
                 Vec::new()
             } else {
-                self.each(&after, |node| mount_state(node).0, &self.setup.answers.storage.mount)
+                self.describe_nodes(&after, |node| mount_state(node).0, &self.setup.answers.storage.mount)
             },
             redundant_after: Some((redundant - zero).max(0.0)),
-            story: self.watch.story(start, zero),
+            story: self.watch.timeline(start, zero),
         };
         let nodes = [target, target.peer()].map(|at| self.name(at));
         seen.extend(amiss::find(&outcome, &nodes, &self.capabilities));
-        Ok(outcome.judged(seen))
+        Ok(outcome.evaluated(seen))
     }
 
-    fn stages(&self, part: Part, now: &Now) -> Result<Vec<Stage>, Stop> {
+    fn stages(&self, part: Part, now: &PairSnapshot) -> Result<Vec<Stage>, Stop> {
         let serving = serving(now)?;
         let answers = &self.setup.answers;
         let vms: Vec<(String, At)> =
             answers.vms.iter().filter_map(|vm| now.host(answers, &vm.name).map(|at| (vm.name.clone(), at))).collect();
-        Ok(self.ground(serving, &vms).stages(part, &self.capabilities.bmcs))
+        Ok(self.scenario(serving, &vms).stages(part, &self.capabilities.bmcs))
     }
 
-    fn ground<'b>(&'b self, serving: At, vms: &'b [(String, At)]) -> ScenarioContext<'b> {
+    fn scenario<'b>(&'b self, serving: At, vms: &'b [(String, At)]) -> ScenarioContext<'b> {
         ScenarioContext { answers: &self.setup.answers, serving, vms, mirrors: &self.mirrors }
     }
 
@@ -421,10 +421,10 @@ impl Drill<'_> {
             .map_err(|why| failed(Some(&node.name), why, "check the storage that it writes to").into())
     }
 
-    fn each(
+    fn describe_nodes(
         &self,
-        now: &Now,
-        say: impl Fn(&crate::judge::status::node::NodeStatus) -> String,
+        now: &PairSnapshot,
+        say: impl Fn(&crate::diagnosis::status::node::NodeStatus) -> String,
         what: &str,
     ) -> Vec<String> {
         let Some(status) = &now.status else { return Vec::new() };
@@ -440,7 +440,7 @@ impl Drill<'_> {
 }
 
 /// The node that runs the counter.
-fn serving(now: &Now) -> Result<At, Stop> {
+fn serving(now: &PairSnapshot) -> Result<At, Stop> {
     let node = now.acknowledged.filter(|_| now.serves()).map(|(_, at)| at);
     node.ok_or_else(|| {
         failed(None, "the counter is not running".to_owned(), "run crm_mon to see why hapair-drill is not running")
@@ -449,7 +449,7 @@ fn serving(now: &Now) -> Result<At, Stop> {
 }
 
 /// The fencing events in the cluster's history, the oldest first.
-fn fencings(now: &Now) -> Vec<String> {
+fn fencings(now: &PairSnapshot) -> Vec<String> {
     let events = now.view().into_iter().flat_map(|view| view.fencings.iter().rev());
     events
         .map(|event| {

@@ -8,7 +8,7 @@ use super::guest;
 use super::injector::{FaultInjector, Plug};
 use super::migration::Migration;
 use super::mirror::Mirror;
-use super::order::Order;
+use super::order::DrillCommand;
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::node::{At, Cmd};
 use crate::plan::action::reboot;
@@ -16,7 +16,7 @@ use crate::run::outcome::Part;
 
 const LINK: &str = include_str!("link.sh");
 const UNLINK: &str = include_str!("unlink.sh");
-const MEND: &str = include_str!("mend.sh");
+const UNDO_SCRIPT: &str = include_str!("mend.sh");
 const KILL_STAND_IN: &str = include_str!("kill_stand_in.sh");
 const KILL_QEMU: &str = include_str!("kill_qemu.sh");
 
@@ -27,15 +27,16 @@ const STANDBY: u64 = 900;
 /// Seconds for which nothing may happen while neither node can fence the other. While the links are cut, no heartbeat
 /// reaches the disks, and a node without a heartbeat resets itself after 150 s (`templates/ocfs2/o2cb.tera`). The links
 /// have to be back well before that.
-const HELPLESS: f64 = 90.0;
+const NO_FENCING_SECONDS: f64 = 90.0;
 /// Seconds after which the node's own timer restores the links in the part `fencing-dead`, if nothing else has done so.
-const HELPLESS_AT_MOST: u64 = 120;
+const NO_FENCING_MAX_SECONDS: u64 = 120;
 
 /// OCFS2's port (`templates/ocfs2/`).
 const O2CB: u16 = 7777;
 
 /// Resets or crashes the node with the SysRq key `$1`, after one second so that the command can still return.
-const END: &str = "setsid sh -c 'sleep 1; echo \"$1\" >/proc/sysrq-trigger' sh \"$1\" </dev/null >/dev/null 2>&1 &";
+const SYSRQ_SCRIPT: &str =
+    "setsid sh -c 'sleep 1; echo \"$1\" >/proc/sysrq-trigger' sh \"$1\" </dev/null >/dev/null 2>&1 &";
 /// Sets a timer that undoes the next fault. `$1` unit, `$2` seconds, then the undo command.
 const TIMER: &str = r#"systemctl stop "$1.timer" 2>/dev/null
 unit=$1 seconds=$2; shift 2
@@ -44,9 +45,9 @@ systemd-run --quiet --collect --unit="$unit" --on-active="$seconds" "$@""#;
 /// Reads the start of the DRBD device, where OCFS2 has its journals, as `blkid`, udev or a backup may do at any time.
 /// The blocks stay in the node's cache. The node must not replay a dead peer's journal from these stale blocks, which
 /// would lose acknowledged writes.
-pub fn read_device(at: At) -> Order {
+pub fn read_device(at: At) -> DrillCommand {
     let device = format!("if=/dev/drbd{}", crate::pair::drbd::MINOR);
-    Order::plain(at, Cmd::read(["dd", &device, "of=/dev/null", "bs=1M", "count=64"]))
+    DrillCommand::plain(at, Cmd::read(["dd", &device, "of=/dev/null", "bs=1M", "count=64"]))
 }
 
 /// What to wait for before the fault is undone.
@@ -61,13 +62,13 @@ pub enum Until {
     /// The node has rebooted.
     Booted(At),
     /// The pair has had time to notice the fault, and the service runs.
-    Answered {
+    ServiceRuns {
         /// Minimum seconds to watch the pair.
         least: f64,
         /// Maximum seconds to wait for the service.
         most: f64,
     },
-    /// Like `Answered`, and each VM that was running has been restarted.
+    /// Like `ServiceRuns`, and each VM that was running has been restarted.
     Restarted {
         /// Minimum seconds to watch the pair.
         least: f64,
@@ -77,14 +78,14 @@ pub enum Until {
     /// This many seconds have passed, whatever happened.
     Watched(f64),
     /// All writes have been blocked for this many seconds.
-    Stands(f64),
+    WritesBlocked(f64),
 }
 
 /// A stage of a part.
 #[derive(Debug, Clone)]
 pub struct Stage {
     /// The commands, in order.
-    pub orders: Vec<Order>,
+    pub orders: Vec<DrillCommand>,
     /// The live migrations, run one after the other.
     pub migrations: Vec<Migration>,
     /// The connections that a fault injector unplugs instead of running `orders`, in order; empty if only commands can
@@ -98,7 +99,7 @@ impl Stage {
     /// Adapts the stage to the injector. If the injector can unplug connections, that replaces the commands.
     #[must_use]
     pub fn with(self, hand: &dyn FaultInjector) -> Self {
-        if hand.pulls() && !self.plugs.is_empty() {
+        if hand.can_unplug() && !self.plugs.is_empty() {
             Self { orders: Vec::new(), ..self }
         } else {
             Self { plugs: &[], ..self }
@@ -127,9 +128,9 @@ impl ScenarioContext<'_> {
     #[must_use]
     pub fn stages(&self, part: Part, bmcs: &[String]) -> Vec<Stage> {
         let at = self.serving;
-        let pulled = |orders: Vec<Order>, plugs, until| Stage { orders, migrations: Vec::new(), plugs, until };
+        let pulled = |orders: Vec<DrillCommand>, plugs, until| Stage { orders, migrations: Vec::new(), plugs, until };
         let stage = |orders, until| pulled(orders, &[], until);
-        let answered = Until::Answered { least: 45.0, most: 480.0 };
+        let answered = Until::ServiceRuns { least: 45.0, most: 480.0 };
         match part {
             Part::Migrate => {
                 // Each VM migrates away from its own node: a VM on the counter's peer proves just as much by its
@@ -143,34 +144,43 @@ impl ScenarioContext<'_> {
                 let name = self.name(at);
                 let timer = ["crm_standby", "-D", "-N", name, "-l", "reboot"];
                 let standby = Cmd::write(["crm_standby", "-v", "on", "-N", name, "-l", "reboot"]);
-                let orders = vec![self::timer(at, "hapair-drill-standby", STANDBY, &timer), Order::plain(at, standby)];
+                let orders =
+                    vec![self::timer(at, "hapair-drill-standby", STANDBY, &timer), DrillCommand::plain(at, standby)];
                 vec![stage(orders, Until::Left(at))]
             }
             Part::Halt => {
-                vec![stage(vec![Order::new(at, "systemctl reboot", Cmd::write(reboot::SYSTEMD))], Until::Booted(at))]
+                vec![stage(
+                    vec![DrillCommand::new(at, "systemctl reboot", Cmd::write(reboot::SYSTEMD))],
+                    Until::Booted(at),
+                )]
             }
             Part::Power => vec![stage(vec![sysrq(at, "b")], Until::Booted(at))],
             Part::Panic => vec![stage(vec![sysrq(at, "c")], Until::Booted(at))],
-            Part::ClusterLink => vec![stage(vec![Self::cut(at, CUT, &self.first(at, ["udp".to_owned()]))], answered)],
+            Part::ClusterLink => {
+                vec![stage(vec![Self::cut(at, CUT, &self.first_address_cuts(at, ["udp".to_owned()]))], answered)]
+            }
             Part::ReplicationLink => {
                 let o2cb = (self.answers.storage.layout == Layout::Ocfs2).then_some(O2CB);
                 let ports = self.mirrors.iter().map(|mirror| mirror.port).chain(o2cb);
-                let ports = self.first(at, ports.map(|port| format!("tcp:{port}")));
+                let ports = self.first_address_cuts(at, ports.map(|port| format!("tcp:{port}")));
                 vec![stage(vec![Self::cut(at, CUT, &ports)], answered)]
             }
-            Part::BothLinks => vec![pulled(vec![Self::cut(at, CUT, &self.all(at))], &[Plug::Links], answered)],
+            Part::BothLinks => {
+                vec![pulled(vec![Self::cut(at, CUT, &self.all_address_cuts(at))], &[Plug::Links], answered)]
+            }
             Part::FencingDead => {
                 let bmcs = |at: At, seconds: u64, links: Vec<(String, String)>| {
                     let cuts = bmcs.iter().map(|bmc| (bmc.clone(), "all".to_owned()));
                     Self::cut(at, seconds, &cuts.chain(links).collect::<Vec<_>>())
                 };
                 // Cut the BMCs first, on both nodes. Cut the links last, when every name has been resolved.
-                let orders = vec![bmcs(at.peer(), CUT, Vec::new()), bmcs(at, HELPLESS_AT_MOST, self.all(at))];
-                vec![pulled(orders, &[Plug::Bmcs, Plug::Links], Until::Watched(HELPLESS))]
+                let orders =
+                    vec![bmcs(at.peer(), CUT, Vec::new()), bmcs(at, NO_FENCING_MAX_SECONDS, self.all_address_cuts(at))];
+                vec![pulled(orders, &[Plug::Bmcs, Plug::Links], Until::Watched(NO_FENCING_SECONDS))]
             }
             Part::Kill => vec![
                 stage(self.each(|id, at| self.kill(at, id)), Until::Restarted { least: 15.0, most: 900.0 }),
-                stage(vec![kill_all(at, "pacemakerd")], Until::Answered { least: 30.0, most: 240.0 }),
+                stage(vec![kill_all(at, "pacemakerd")], Until::ServiceRuns { least: 30.0, most: 240.0 }),
                 stage(vec![kill_all(at, "corosync")], answered),
             ],
             Part::DiskError => {
@@ -178,9 +188,12 @@ impl ScenarioContext<'_> {
                 let attach: Vec<&str> = ["drbdadm", "attach"].into_iter().chain(all()).collect();
                 let timer = self::timer(at, "hapair-drill-disk", CUT, &attach);
                 let detach = Cmd::write(["drbdadm", "detach", "--force"].into_iter().chain(all()));
-                vec![stage(vec![timer, Order::plain(at, detach)], Until::Answered { least: 30.0, most: 240.0 })]
+                vec![stage(
+                    vec![timer, DrillCommand::plain(at, detach)],
+                    Until::ServiceRuns { least: 30.0, most: 240.0 },
+                )]
             }
-            Part::MovePower => self.power_cuts_in_a_move(),
+            Part::MovePower => self.power_failures_during_migration(),
             Part::PoolFull => vec![Self::full_pools()],
         }
     }
@@ -192,7 +205,7 @@ impl ScenarioContext<'_> {
     }
 
     /// Kills the counter or a VM as a crash would, without notifying the cluster.
-    fn kill(&self, at: At, id: &str) -> Order {
+    fn kill(&self, at: At, id: &str) -> DrillCommand {
         let kind = if id == guest::ID { HypervisorKind::StandIn } else { self.answers.hypervisor.kind };
         let (file, script) = match kind {
             HypervisorKind::StandIn => (format!("/run/hapair/StandIn-{id}.pid"), KILL_STAND_IN),
@@ -200,28 +213,28 @@ impl ScenarioContext<'_> {
             HypervisorKind::Xen => {
                 // Destroy by domain id, because xl mistakes a name that consists of digits for an id.
                 let script = "id=$(xl domid \"$1\") && { touch \"/run/hapair/killed-$1\" || :; } && xl destroy \"$id\"";
-                return Order::new(at, format!("xl destroy $(xl domid {id})"), Cmd::write_sh(script, [id]));
+                return DrillCommand::new(at, format!("xl destroy $(xl domid {id})"), Cmd::write_sh(script, [id]));
             }
         };
         let what = if id == guest::ID { "the counter" } else { id };
         let typed = format!("kill -KILL $(cat {file}), the process of {what}");
-        Order::new(at, typed, Cmd::write_sh(script, [file.as_str(), id]))
+        DrillCommand::new(at, typed, Cmd::write_sh(script, [file.as_str(), id]))
     }
 
     /// The cuts (address and traffic) that block `what` on the peer's first address, which DRBD uses.
-    fn first(&self, at: At, what: impl IntoIterator<Item = String>) -> Vec<(String, String)> {
+    fn first_address_cuts(&self, at: At, what: impl IntoIterator<Item = String>) -> Vec<(String, String)> {
         let peer = self.answers.nodes[at.peer()].address.to_string();
         what.into_iter().map(|what| (peer.clone(), what)).collect()
     }
 
     /// The cuts that block all traffic on every address of the peer.
-    fn all(&self, at: At) -> Vec<(String, String)> {
+    fn all_address_cuts(&self, at: At) -> Vec<(String, String)> {
         let peer = &self.answers.nodes[at.peer()];
         let second = peer.second_address.map(|address| address.to_string());
         std::iter::once(peer.address.to_string()).chain(second).map(|peer| (peer, "all".to_owned())).collect()
     }
 
-    fn cut(at: At, seconds: u64, cuts: &[(String, String)]) -> Order {
+    fn cut(at: At, seconds: u64, cuts: &[(String, String)]) -> DrillCommand {
         let what: Vec<String> = cuts
             .iter()
             .map(|(peer, what)| match what.strip_prefix("tcp:") {
@@ -232,7 +245,7 @@ impl ScenarioContext<'_> {
             .collect();
         let args = std::iter::once(seconds.to_string())
             .chain(cuts.iter().flat_map(|(peer, what)| [peer.clone(), what.clone()]));
-        Order::new(
+        DrillCommand::new(
             at,
             format!("tc filter: drop {}, for {seconds} s at most", what.join(" and ")),
             Cmd::write_sh(LINK, args).timeout(Duration::from_secs(120)),
@@ -241,27 +254,28 @@ impl ScenarioContext<'_> {
 
     /// Undoes whatever else a part may have left: on each node, then in the cluster.
     #[must_use]
-    pub fn mend(&self) -> Vec<Order> {
-        let mend = |at| {
+    pub fn undo_commands(&self) -> Vec<DrillCommand> {
+        let remedy = |at| {
             let mirrors = self.mirrors.iter().map(|mirror| mirror.resource.as_str());
             let args = std::iter::once(self.name(at)).chain(mirrors);
-            Order::new(at, "undo what the drill left on this node", Cmd::write_sh(MEND, args))
+            DrillCommand::new(at, "undo what the drill left on this node", Cmd::write_sh(UNDO_SCRIPT, args))
         };
-        At::BOTH.into_iter().map(mend).chain([self.unban(self.serving)]).collect()
+        At::BOTH.into_iter().map(remedy).chain([self.unban(self.serving)]).collect()
     }
 
     /// The commands that restore the links. They come before anything else, because they are quick and need no answer
     /// from the cluster, whereas other commands may wait for the cluster until the links are back.
     #[must_use]
-    pub fn links(&self) -> Vec<Order> {
-        let unlink =
-            |at| Order::new(at, "tc: restore the links cut on this node", Cmd::write_sh(UNLINK, [self.name(at)]));
+    pub fn links(&self) -> Vec<DrillCommand> {
+        let unlink = |at| {
+            DrillCommand::new(at, "tc: restore the links cut on this node", Cmd::write_sh(UNLINK, [self.name(at)]))
+        };
         At::BOTH.map(unlink).to_vec()
     }
 
     /// A command on `at` that removes the ban constraints of a migration, for all VMs and the counter.
     #[must_use]
-    pub fn unban(&self, at: At) -> Order {
+    pub fn unban(&self, at: At) -> DrillCommand {
         let names = self.answers.vms.iter().map(|vm| vm.name.as_str());
         let ids = std::iter::once(guest::ID).chain(names);
         // Only constraints that exist: one query instead of a command for each VM.
@@ -269,26 +283,26 @@ impl ScenarioContext<'_> {
 for id; do
     case $there in *\"\\\"cli-ban-$id-on-\"*) crm_resource --clear --resource \"$id\" || exit 1 ;; esac
 done";
-        Order::new(at, "crm_resource --clear", Cmd::write_sh(script, ids))
+        DrillCommand::new(at, "crm_resource --clear", Cmd::write_sh(script, ids))
     }
 }
 
-fn sysrq(at: At, key: &str) -> Order {
-    Order::new(at, format!("echo {key} >/proc/sysrq-trigger"), Cmd::write_sh(END, [key]))
+fn sysrq(at: At, key: &str) -> DrillCommand {
+    DrillCommand::new(at, format!("echo {key} >/proc/sysrq-trigger"), Cmd::write_sh(SYSRQ_SCRIPT, [key]))
 }
 
-fn kill_all(at: At, program: &str) -> Order {
-    Order::new(
+fn kill_all(at: At, program: &str) -> DrillCommand {
+    DrillCommand::new(
         at,
         format!("kill -KILL $(pidof {program})"),
         Cmd::write_sh("pids=$(pidof \"$1\") || exit 1; kill -KILL $pids", [program]),
     )
 }
 
-fn timer(at: At, unit: &str, seconds: u64, back: &[&str]) -> Order {
+fn timer(at: At, unit: &str, seconds: u64, back: &[&str]) -> DrillCommand {
     let seconds = seconds.to_string();
     let args = [unit, &seconds].into_iter().chain(back.iter().copied());
-    Order::new(at, format!("systemd-run --on-active={seconds} {}", back.join(" ")), Cmd::write_sh(TIMER, args))
+    DrillCommand::new(at, format!("systemd-run --on-active={seconds} {}", back.join(" ")), Cmd::write_sh(TIMER, args))
 }
 
 #[cfg(test)]
@@ -303,7 +317,7 @@ mod tests {
         text(file, here, here, &|_| None, Secrets::Leave).unwrap().answers
     }
 
-    fn orders(part: Part) -> Vec<Order> {
+    fn orders(part: Part) -> Vec<DrillCommand> {
         let answers = answers();
         let vms = [(answers.vms[0].name.clone(), At::Second)];
         let mirrors = [Mirror::shared(&answers)];
@@ -343,7 +357,7 @@ mod tests {
         let stages = ScenarioContext { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] }
             .stages(Part::Migrate, &[]);
         let typed: Vec<String> =
-            stages.iter().flat_map(|stage| &stage.migrations).map(|it| it.typed(&answers)).collect();
+            stages.iter().flat_map(|stage| &stage.migrations).map(|it| it.command_line(&answers)).collect();
         let moves = ["hapair-drill node2", "vm01 node1", "hapair-drill node1", "vm01 node2"];
         assert_eq!(typed, moves.map(|words| format!("hapair vm move {words}")));
     }
@@ -381,9 +395,9 @@ mod tests {
     fn links_are_restored_on_both_nodes_without_asking_the_cluster() {
         let answers = answers();
         let ground = ScenarioContext { answers: &answers, serving: At::First, vms: &[], mirrors: &[] };
-        let tc = |order: &Order| order.cmd.argv[2].contains("tc qdisc del");
+        let tc = |order: &DrillCommand| order.cmd.argv[2].contains("tc qdisc del");
         assert_eq!(ground.links().iter().map(tc).collect::<Vec<_>>(), [true, true]);
-        assert!(!ground.mend().iter().any(tc));
+        assert!(!ground.undo_commands().iter().any(tc));
         assert!(!UNLINK.contains("crm_") && !UNLINK.contains("drbdadm"));
     }
 

@@ -12,7 +12,7 @@ const FILE: &str = "drill.json";
 
 /// A drill that has not finished.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Unfinished {
+pub struct UnfinishedDrill {
     /// When the drill started.
     pub began: jiff::Timestamp,
     /// The results so far.
@@ -21,7 +21,7 @@ pub struct Unfinished {
     pub running: Option<Part>,
 }
 
-impl Unfinished {
+impl UnfinishedDrill {
     /// A drill that starts now.
     #[must_use]
     pub fn new() -> Self {
@@ -39,16 +39,16 @@ impl Unfinished {
     /// # Errors
     /// When its file exists and can't be read.
     pub fn load(state: &Path) -> Result<Option<Self>> {
-        state::kept(state, FILE, "remove it to start the drill from the beginning")
+        state::load_json(state, FILE, "remove it to start the drill from the beginning")
     }
 
     /// Saves the drill durably: the file is on disk when this returns.
-    pub fn keep(&self, state: &Path) -> Result<()> {
-        state::keep(state, FILE, self)
+    pub fn save(&self, state: &Path) -> Result<()> {
+        state::save_json(state, FILE, self)
     }
 
     /// Removes the saved state once the drill has finished. A missing file is not an error.
-    pub fn over(state: &Path) -> Result<()> {
+    pub fn remove(state: &Path) -> Result<()> {
         match std::fs::remove_file(state.join(FILE)) {
             Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
                 Err(error).with_context(|| format!("removing {}", state.join(FILE).display()))
@@ -58,7 +58,7 @@ impl Unfinished {
     }
 }
 
-impl Default for Unfinished {
+impl Default for UnfinishedDrill {
     fn default() -> Self {
         Self::new()
     }

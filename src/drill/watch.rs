@@ -9,17 +9,17 @@ use std::time::{Duration, Instant};
 use super::guest;
 use super::ledger::Ledger;
 use crate::answers::{Answers, Layout};
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::node::{self, NodeStatus};
-use crate::judge::status::trouble::Kind;
-use crate::node::{At, Cmd, Lost, Pair};
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::node::{self, NodeStatus};
+use crate::diagnosis::status::problem::Kind;
+use crate::node::{At, Cmd, Pair, TransportError};
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::{Connection, DiskState, Role};
-use crate::run::outcome::Moment;
+use crate::run::outcome::StateChange;
 
 /// Minimum seconds between two queries of a node. After a slow query the pause is twice as long as the query took, so
 /// that the queries don't keep the node busy.
-const EVERY: f64 = 2.0;
+const MIN_QUERY_INTERVAL: f64 = 2.0;
 /// A node's stream of acknowledgements is restarted after this much silence. The stream normally has a line every
 /// second.
 const SILENCE: Duration = Duration::from_secs(12);
@@ -46,14 +46,14 @@ struct Observations {
     status: Option<ClusterStatus>,
     healthy_since: Option<f64>,
     noticed: BTreeSet<Kind>,
-    story: Vec<Moment>,
+    story: Vec<StateChange>,
 }
 
 #[derive(Clone)]
 struct Sample {
     at: f64,
     took: f64,
-    looked: Result<NodeStatus, Lost>,
+    looked: Result<NodeStatus, TransportError>,
     boot_id: Option<String>,
 }
 
@@ -68,7 +68,7 @@ impl Sample {
 
 /// A snapshot of the pair's current state.
 #[derive(Debug, Clone)]
-pub struct Now {
+pub struct PairSnapshot {
     /// Seconds since the drill began.
     pub at: f64,
     /// When each node last answered.
@@ -85,7 +85,7 @@ pub struct Now {
     pub acknowledged: Option<(f64, At)>,
 }
 
-impl Now {
+impl PairSnapshot {
     /// Whether writes are being acknowledged right now.
     #[must_use]
     pub fn serves(&self) -> bool {
@@ -94,17 +94,17 @@ impl Now {
 
     /// The current problems, one line each.
     #[must_use]
-    pub fn troubles(&self) -> Vec<String> {
+    pub fn problems(&self) -> Vec<String> {
         match &self.status {
             None => vec!["not every node has answered yet".to_owned()],
-            Some(status) => status.troubles.iter().map(|trouble| trouble.what.clone()).collect(),
+            Some(status) => status.problems.iter().map(|problem| problem.what.clone()).collect(),
         }
     }
 
     /// Whether there is a problem of this kind.
     #[must_use]
     pub fn has(&self, kind: Kind) -> bool {
-        self.status.iter().flat_map(|status| &status.troubles).any(|trouble| trouble.kind == kind)
+        self.status.iter().flat_map(|status| &status.problems).any(|problem| problem.kind == kind)
     }
 
     /// The cluster's own view, if there is one.
@@ -123,7 +123,7 @@ impl Now {
 
     /// Whether a node itself reports that it runs a resource, whatever its peer reports.
     #[must_use]
-    pub fn says_to_run(&self, at: At, answers: &Answers, id: &str) -> bool {
+    pub fn reports_running(&self, at: At, answers: &Answers, id: &str) -> bool {
         let node = self.status.as_ref().and_then(|status| status.nodes[at].as_ref().ok());
         let view = node.and_then(|node| node.cluster.as_ref().ok());
         let name = &answers.nodes[at].name;
@@ -142,7 +142,7 @@ impl<'a> Watch<'a> {
         std::thread::scope(|scope| {
             for at in At::BOTH {
                 scope.spawn(move || self.listen(at));
-                scope.spawn(move || self.look(at));
+                scope.spawn(move || self.poll(at));
             }
             // The guard also ends the threads if `work` panics. Otherwise the threads would keep the process alive.
             let _end = End(&self.stop);
@@ -167,12 +167,12 @@ impl<'a> Watch<'a> {
 
     /// A snapshot of the pair's current state.
     #[must_use]
-    pub fn now(&self) -> Now {
+    pub fn now(&self) -> PairSnapshot {
         let at = self.time();
         let seen = self.seen();
         let fresh = seen.nodes.iter().all(|node| node.as_ref().is_some_and(|node| node.stale(at).is_none()));
         let answered = seen.nodes.each_ref().map(|node| node.as_ref().filter(|node| node.looked.is_ok()));
-        Now {
+        PairSnapshot {
             at,
             heard: answered.map(|node| node.map(|node| node.at)),
             answers: answered.map(|node| node.is_some_and(|node| node.stale(at).is_none())),
@@ -209,15 +209,15 @@ impl<'a> Watch<'a> {
 
     /// The state of everything at the time `from`, and all changes after it. Times in the result are in seconds since `zero`.
     #[must_use]
-    pub fn story(&self, from: f64, zero: f64) -> Vec<Moment> {
+    pub fn timeline(&self, from: f64, zero: f64) -> Vec<StateChange> {
         let seen = self.seen();
-        let mut first: BTreeMap<&str, &Moment> = BTreeMap::new();
+        let mut first: BTreeMap<&str, &StateChange> = BTreeMap::new();
         for moment in seen.story.iter().filter(|moment| moment.at <= from) {
             first.insert(&moment.lane, moment);
         }
-        let begin = first.into_values().map(|moment| Moment { at: from - zero, ..moment.clone() });
+        let begin = first.into_values().map(|moment| StateChange { at: from - zero, ..moment.clone() });
         let rest = seen.story.iter().filter(|moment| moment.at > from);
-        begin.chain(rest.map(|moment| Moment { at: moment.at - zero, ..moment.clone() })).collect()
+        begin.chain(rest.map(|moment| StateChange { at: moment.at - zero, ..moment.clone() })).collect()
     }
 
     fn listen(&self, at: At) {
@@ -225,14 +225,14 @@ impl<'a> Watch<'a> {
         while !self.stopped() {
             let _ = self.pair.at(at).transport.follow(&follow, SILENCE, &mut |line| {
                 let now = self.time();
-                self.seen().ledger.hear(at, line, now);
+                self.seen().ledger.record_ack(at, line, now);
                 !self.stopped()
             });
             self.pause(0.5);
         }
     }
 
-    fn look(&self, at: At) {
+    fn poll(&self, at: At) {
         let mut reads = node::reads(self.answers);
         reads.push(("boot-id", Cmd::read(["cat", "/proc/sys/kernel/random/boot_id"])));
         let limit = if self.answers.emulated() { READ_EMULATED } else { READ };
@@ -248,7 +248,7 @@ impl<'a> Watch<'a> {
             };
             let took = self.time() - time;
             // A node that is gone answers late or never. The pause stays short, so that its return is noticed early.
-            let pause = if looked.is_ok() { EVERY.max(2.0 * took) } else { EVERY };
+            let pause = if looked.is_ok() { MIN_QUERY_INTERVAL.max(2.0 * took) } else { MIN_QUERY_INTERVAL };
             self.record(at, Sample { at: time, took, looked, boot_id });
             self.pause(pause);
         }
@@ -267,21 +267,21 @@ impl<'a> Watch<'a> {
         seen.nodes[at] = Some(sample);
         let [Some(first), Some(second)] = &seen.nodes else { return };
         let current = |sample: &Sample| match (&sample.looked, sample.stale(time)) {
-            (Ok(_), Some(age)) => Err(Lost::Unreachable(format!("no answer for {age:.0} s"))),
+            (Ok(_), Some(age)) => Err(TransportError::Unreachable(format!("no answer for {age:.0} s"))),
             (looked, _) => looked.clone(),
         };
-        let status = ClusterStatus::judge(self.answers, [current(first), current(second)]);
-        if status.troubles.is_empty() {
+        let status = ClusterStatus::evaluate(self.answers, [current(first), current(second)]);
+        if status.problems.is_empty() {
             // Use the current time, not the start of the reads: a read may have hung through a whole reboot.
             seen.healthy_since.get_or_insert(time);
         } else {
             seen.healthy_since = None;
         }
-        seen.noticed.extend(status.troubles.iter().map(|trouble| trouble.kind));
+        seen.noticed.extend(status.problems.iter().map(|problem| problem.kind));
         for (lane, state, good) in lanes(self.answers, &status) {
             let last = seen.story.iter().rev().find(|moment| moment.lane == lane);
             if last.is_none_or(|last| (&last.state, last.good) != (&state, good)) {
-                seen.story.push(Moment { at: time, lane, state, good });
+                seen.story.push(StateChange { at: time, lane, state, good });
             }
         }
         seen.status = Some(status);
@@ -302,7 +302,7 @@ fn lanes(answers: &Answers, status: &ClusterStatus) -> Vec<(String, String, bool
     let mut lanes = Vec::new();
     for (answer, node) in answers.nodes.iter().zip(&status.nodes) {
         let name = &answer.name;
-        let word = status.view.as_ref().and_then(|view| view.node(name)).map_or("unknown", |node| node.word());
+        let word = status.view.as_ref().and_then(|view| view.node(name)).map_or("unknown", |node| node.state_label());
         let state = if node.is_ok() { word.to_owned() } else { format!("{word}, does not answer") };
         lanes.push((name.clone(), state, word == "online" && node.is_ok()));
         let mut add = |lane: String, state: fn(&NodeStatus) -> (String, bool)| {
@@ -327,7 +327,7 @@ fn lanes(answers: &Answers, status: &ClusterStatus) -> Vec<(String, String, bool
 #[must_use]
 pub fn drbd_state(node: &NodeStatus) -> (String, bool) {
     if !node.vm_devices.is_empty() {
-        let bad = node.vm_devices.iter().find(|(_, device)| !device.whole());
+        let bad = node.vm_devices.iter().find(|(_, device)| !device.is_in_sync());
         return match bad {
             None => (format!("all {} mirrors healthy", node.vm_devices.len()), true),
             Some((name, device)) => (format!("{name} {}, {}", device.disk, device.connection), false),

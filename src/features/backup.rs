@@ -20,7 +20,7 @@ pub mod variables;
 use super::{Feature, Section};
 use crate::answers::Answers;
 use crate::command::status::prometheus::Gauges;
-use crate::judge::status::ClusterStatus;
+use crate::diagnosis::status::ClusterStatus;
 
 static SECTION: Section = Section {
     key: "backup",

@@ -15,13 +15,13 @@ mod wizard;
 use super::{Feature, NodeRow, Section};
 use crate::answers::Answers;
 use crate::command::status::prometheus::Gauges;
-use crate::judge::preflight::Finding;
-use crate::judge::status::node::NodeStatus;
-use crate::judge::status::trouble::Trouble;
-use crate::judge::status::{CheckContext, ClusterStatus};
+use crate::diagnosis::preflight::Finding;
+use crate::diagnosis::status::node::NodeStatus;
+use crate::diagnosis::status::problem::Problem;
+use crate::diagnosis::status::{CheckContext, ClusterStatus};
 use crate::node::named::Reads;
 use crate::node::{At, Pair};
-use crate::ui::wizard::Known;
+use crate::ui::wizard::QuestionContext;
 use crate::ui::wizard::question::Question;
 
 static SECTION: Section = Section {
@@ -44,7 +44,7 @@ impl Feature for Hooks {
         Some(&SECTION)
     }
 
-    fn question(&self, known: &Known<'_>) -> Option<Question> {
+    fn question(&self, known: &QuestionContext<'_>) -> Option<Question> {
         wizard::question(known)
     }
 
@@ -56,8 +56,8 @@ impl Feature for Hooks {
         status::UpsStatus::reads(answers, at)
     }
 
-    fn add_troubles(&self, seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
-        status::add_troubles(seen, found);
+    fn add_problems(&self, seen: CheckContext<'_>, found: &mut Vec<Problem>) {
+        status::add_problems(seen, found);
     }
 
     fn node_row(&self, answers: &Answers, node: Option<&NodeStatus>) -> Option<NodeRow> {

@@ -10,8 +10,8 @@ pub mod transport;
 use super::{Feature, Section};
 use crate::answers::Answers;
 use crate::command::status::prometheus::Gauges;
-use crate::judge::status::trouble::Trouble;
-use crate::judge::status::{CheckContext, ClusterStatus};
+use crate::diagnosis::status::problem::Problem;
+use crate::diagnosis::status::{CheckContext, ClusterStatus};
 
 static SECTION: Section = Section {
     key: "witness",
@@ -33,8 +33,8 @@ impl Feature for Hooks {
         Some(&SECTION)
     }
 
-    fn add_troubles(&self, seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
-        found.extend(status::troubles(seen));
+    fn add_problems(&self, seen: CheckContext<'_>, found: &mut Vec<Problem>) {
+        found.extend(status::problems(seen));
     }
 
     fn add_metrics(&self, answers: &Answers, status: &ClusterStatus, gauges: &mut Gauges<'_>) {

@@ -9,17 +9,17 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 
 use super::machines::{Link, Machine};
-use super::proof::{self, Stage};
+use super::proof::{self, ProofContext};
 use super::until_up;
 use super::wait::Wait;
 use crate::answers::{Answers, Layout};
-use crate::command::say;
+use crate::command::print_message;
 use crate::node::{At, Cmd};
 
 /// How long the pair may take to be healthy again once the node can come back.
-const RETURN: Duration = Duration::from_secs(2700);
+const REJOIN_TIMEOUT: Duration = Duration::from_secs(2700);
 /// Time limit for reading the VM's state once: while the mirror is suspended, the read never returns.
-const LOOK: Duration = Duration::from_secs(15);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How a node is lost in a rehearsal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -52,18 +52,18 @@ pub fn wanted(losses: &[Loss], answers: &Answers, seconds: Option<u64>) -> Vec<A
 
 /// How long the VM may take to run again, by the host's clock: fencing, plus the time until OCFS2 considers the lost
 /// node dead. That takes two and a half minutes, or five times as long on emulated machines.
-fn takeover_limit(answers: &Answers) -> Duration {
-    Duration::from_secs(600 * answers.pace()).div_f64(answers.clock_rate())
+fn failover_limit(answers: &Answers) -> Duration {
+    Duration::from_secs(600 * answers.timeout_factor()).div_f64(answers.clock_rate())
 }
 
 /// The name of the observed workload if there is no VM: the rehearsal itself writes to the shared mount.
-const NOBODY: &str = "a write to the shared mount";
+const WORKLOAD_WITHOUT_VM: &str = "a write to the shared mount";
 
 /// Returns a text that changes with every write: the VM's last tick or, without a VM, the result of a new write on the
 /// node.
-fn last_write(stage: &Stage<'_>, at: At, vm: Option<&str>) -> Result<String> {
+fn last_write(stage: &ProofContext<'_>, at: At, vm: Option<&str>) -> Result<String> {
     if let Some(vm) = vm {
-        return proof::last_tick(stage.setup, stage.pair, at, vm, LOOK).map(|tick| format!("{tick:?}"));
+        return proof::last_tick(stage.setup, stage.pair, at, vm, QUERY_TIMEOUT).map(|tick| format!("{tick:?}"));
     }
     if stage.setup.answers.storage.layout == Layout::DrbdPerVm {
         // Without a VM nothing is mirrored, so only check that the node itself is alive.
@@ -73,10 +73,10 @@ fn last_write(stage: &Stage<'_>, at: At, vm: Option<&str>) -> Result<String> {
 }
 
 /// Creates a file on the shared mount, removes it, and returns its content.
-fn write_to_mount(stage: &Stage<'_>, at: At) -> Result<String> {
+fn write_to_mount(stage: &ProofContext<'_>, at: At) -> Result<String> {
     let file = format!("{}/.rehearsal-away", stage.setup.answers.storage.mount);
     let script = "cat /proc/uptime >\"$1\" && sync \"$1\" && cat \"$1\" && rm \"$1\"";
-    proof::exec(stage.pair, at, &Cmd::write_sh(script, [file]).timeout(LOOK))
+    proof::exec(stage.pair, at, &Cmd::write_sh(script, [file]).timeout(QUERY_TIMEOUT))
 }
 
 impl Absence {
@@ -96,7 +96,7 @@ impl Absence {
     }
 
     /// Runs the proof. Fails if the VMs don't keep running, or the pair doesn't become healthy again.
-    pub fn prove(&self, stage: &mut Stage<'_>) -> Result<()> {
+    pub fn prove(&self, stage: &mut ProofContext<'_>) -> Result<()> {
         let vm = stage.setup.answers.vms.first().map(|vm| vm.name.clone());
         let host = match &vm {
             Some(vm) => {
@@ -109,7 +109,7 @@ impl Absence {
         let lost = if host == stage.pair.at(At::First).name { At::First } else { At::Second };
         let boots = proof::boot_ids(stage.pair)?;
         let before = last_write(stage, lost, vm.as_deref())?;
-        say(self.title());
+        print_message(self.title());
         if stage.setup.answers.storage.layout == Layout::Ocfs2 {
             // After this write, the other node needs a lock from the lost node to access the mount, and blocks until
             // OCFS2 declares the lost node dead.
@@ -126,7 +126,7 @@ impl Absence {
         self.restore(stage, lost)?;
         until_up(stage.lab, stage.pair, stage.cancel)?;
         let setup = stage.setup;
-        proof::until(stage, RETURN, "the node to rejoin the pair", |view| proof::missing(setup, view))?;
+        proof::until(stage, REJOIN_TIMEOUT, "the node to rejoin the pair", |view| proof::missing(setup, view))?;
         proof::until_in_sync(stage)?;
         let whole = returned.elapsed();
         proof::prove_mirror(stage.setup, stage.pair)?;
@@ -140,7 +140,7 @@ impl Absence {
             &[
                 format!(
                     "{} was silent for {:.0} s; {name} was not reset: {mirror}",
-                    vm.as_deref().unwrap_or(NOBODY),
+                    vm.as_deref().unwrap_or(WORKLOAD_WITHOUT_VM),
                     silence.as_secs_f64()
                 ),
                 format!("{} back in the pair after {:.0} s", stage.pair.at(survivor.peer()).name, whole.as_secs_f64()),
@@ -148,7 +148,7 @@ impl Absence {
         )
     }
 
-    fn lose(&self, stage: &mut Stage<'_>, lost: At) -> Result<()> {
+    fn lose(&self, stage: &mut ProofContext<'_>, lost: At) -> Result<()> {
         let machine = Machine::BOTH[lost];
         match self.loss {
             Loss::Cable => return stage.lab.set_link(Link::Cluster, false),
@@ -156,9 +156,10 @@ impl Absence {
                 stage.lab.set_broken(machine, true);
                 // The connection breaks when the machine goes down, so the result means nothing.
                 let _ = stage.pair.at(lost).exec(&Cmd::write(["systemctl", "poweroff"]));
-                let mut wait = Wait::new(stage.cancel, "the node to switch itself off", RETURN, Duration::from_secs(1));
+                let mut wait =
+                    Wait::new(stage.cancel, "the node to switch itself off", REJOIN_TIMEOUT, Duration::from_secs(1));
                 while self.time.is_zero() && stage.lab.is_on(machine) {
-                    wait.again("it is shutting down")?;
+                    wait.pause_or_time_out("it is shutting down")?;
                 }
             }
             Loss::Power | Loss::Mains => {
@@ -173,7 +174,7 @@ impl Absence {
         Ok(())
     }
 
-    fn restore(&self, stage: &mut Stage<'_>, lost: At) -> Result<()> {
+    fn restore(&self, stage: &mut ProofContext<'_>, lost: At) -> Result<()> {
         let machine = Machine::BOTH[lost];
         if self.loss == Loss::Cable {
             return stage.lab.set_link(Link::Cluster, true);
@@ -189,16 +190,16 @@ impl Absence {
     /// write. After a cable cut, either node may be the survivor.
     fn watch(
         &self,
-        stage: &Stage<'_>,
+        stage: &ProofContext<'_>,
         lost: At,
         vm: Option<&str>,
         mut latest: String,
         began: Instant,
     ) -> Result<Duration> {
         let nodes = self.candidates(lost);
-        let name = vm.unwrap_or(NOBODY);
+        let name = vm.unwrap_or(WORKLOAD_WITHOUT_VM);
         let (mut wrote, mut silence) = (Duration::ZERO, Duration::ZERO);
-        let limit = self.time + takeover_limit(&stage.setup.answers);
+        let limit = self.time + failover_limit(&stage.setup.answers);
         let mut wait = Wait::new(stage.cancel, format!("{name} on the other node"), limit, Duration::from_secs(2));
         loop {
             let tick = nodes.iter().find_map(|at| last_write(stage, *at, vm).ok());
@@ -212,7 +213,11 @@ impl Absence {
                     return Ok(silence);
                 }
             }
-            wait.again(&if writes { format!("{name} writes") } else { Self::describe(stage, &nodes, name) })?;
+            wait.pause_or_time_out(&if writes {
+                format!("{name} writes")
+            } else {
+                Self::describe(stage, &nodes, name)
+            })?;
         }
     }
 
@@ -220,14 +225,14 @@ impl Absence {
         if self.loss == Loss::Cable { vec![lost, lost.peer()] } else { vec![lost.peer()] }
     }
 
-    fn describe(stage: &Stage<'_>, nodes: &[At], name: &str) -> String {
+    fn describe(stage: &ProofContext<'_>, nodes: &[At], name: &str) -> String {
         let seen: Vec<String> =
             nodes.iter().map(|at| format!("{}: {}", stage.pair.at(*at).name, Self::mirror_state(stage, *at))).collect();
         format!("{name} writes nothing; {}", seen.join("; "))
     }
 
     /// The node that has not rebooted.
-    fn survivor(&self, stage: &Stage<'_>, lost: At, boots: &[String; 2]) -> Result<At> {
+    fn survivor(&self, stage: &ProofContext<'_>, lost: At, boots: &[String; 2]) -> Result<At> {
         let stayed = |at: &At| {
             let boot = proof::exec(stage.pair, *at, &Cmd::read(["cat", "/proc/sys/kernel/random/boot_id"]));
             boot.is_ok_and(|boot| boot == boots[*at])
@@ -240,7 +245,7 @@ impl Absence {
     }
 
     /// The state of a node's mirrors, in one line.
-    fn mirror_state(stage: &Stage<'_>, at: At) -> String {
+    fn mirror_state(stage: &ProofContext<'_>, at: At) -> String {
         match proof::exec(stage.pair, at, &Cmd::read(["cat", "/proc/drbd"])) {
             Ok(text) => match proof::device_lines(&text).collect::<Vec<_>>().join("; ") {
                 lines if lines.is_empty() => "DRBD is not up".to_owned(),

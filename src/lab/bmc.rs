@@ -102,7 +102,7 @@ impl Bmc {
         // Derive the GUID from the address, so that a saved pair finds the same BMCs again.
         let guid = format!("{:x}", Sha256::digest(format!("{address}:{port}")));
         let files = [
-            ("lan.conf", settings(&lan::behind(address)?, port, password, &guid[..32])),
+            ("lan.conf", settings(&lan::backend_address(address)?, port, password, &guid[..32])),
             ("controller.emu", CONTROLLER.to_owned()),
             ("control.pl", CONTROL.to_owned()),
         ];
@@ -131,7 +131,7 @@ impl Bmc {
             control,
             thread: Some(thread),
         };
-        bmc.set(true)?;
+        bmc.set_powered(true)?;
         Ok(bmc)
     }
 
@@ -141,7 +141,7 @@ impl Bmc {
     }
 
     /// The power commands that the BMC has executed, in order, such as `set power 0` or `set reset 1`.
-    pub fn done(&self) -> Vec<String> {
+    pub fn executed_commands(&self) -> Vec<String> {
         self.control.done().clone()
     }
 
@@ -153,7 +153,7 @@ impl Bmc {
 
     /// Cuts or restores the BMC's own power. Without power, the BMC does not respond. The ipmi_sim process ends at the
     /// latest with the calling thread, so that no process is left behind when hapair is killed.
-    pub fn set(&mut self, up: bool) -> Result<()> {
+    pub fn set_powered(&mut self, up: bool) -> Result<()> {
         if !up {
             self.lan = None;
             if let Some(mut process) = self.process.take() {
@@ -186,7 +186,7 @@ impl Bmc {
     /// Stops the BMC permanently. A pending reset will not power the machine on afterwards.
     pub fn end(&mut self) -> Result<()> {
         *self.control.ended() = true;
-        self.set(false)
+        self.set_powered(false)
     }
 }
 
@@ -258,7 +258,7 @@ impl Control {
             if BufReader::new(&stream).read_line(&mut line).is_err() {
                 continue;
             }
-            let answer = match self.obey(line.trim()) {
+            let answer = match self.execute(line.trim()) {
                 Ok(text) => format!("ok\n{text}"),
                 Err(error) => format!("failed\n{error:#}\n"),
             };
@@ -269,7 +269,7 @@ impl Control {
     }
 
     /// Carries out `get NAME...` or `set NAME VALUE ...`, the commands of ipmi_sim's chassis control.
-    fn obey(&self, line: &str) -> Result<String> {
+    fn execute(&self, line: &str) -> Result<String> {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words.as_slice() {
             ["get", names @ ..] => Ok(names

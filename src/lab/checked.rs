@@ -2,7 +2,7 @@
 
 use anyhow::{Result, bail};
 
-use crate::command::check::{self, Checked};
+use crate::command::check::{self, CheckReport};
 use crate::command::print;
 use crate::exit;
 use crate::run::setup::Setup;
@@ -11,8 +11,8 @@ use crate::run::setup::Setup;
 ///
 /// # Errors
 /// When a check fails.
-pub fn fresh(setup: &Setup) -> Result<Checked> {
-    let checked = check::on(setup, &setup.connect(false)?)?;
+pub fn fresh(setup: &Setup) -> Result<CheckReport> {
+    let checked = check::check_pair(setup, &setup.connect(false)?)?;
     print(&format!("hapair check, on the fresh machines:\n{}", indented(&checked.text(setup))))?;
     if checked.code() != exit::DONE {
         bail!("`hapair check` rejects the fresh machines");

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 
-use super::proof::{self, Stage};
+use super::proof::{self, ProofContext};
 use super::recorder::Recorder;
 use super::wait::Wait;
 use crate::answers::{Image, LabProfile};
@@ -20,7 +20,7 @@ pub struct GuestProof(Option<Recorder>);
 
 impl GuestProof {
     /// Waits until the guest answers.
-    pub fn new(stage: &Stage<'_>) -> Result<Self> {
+    pub fn new(stage: &ProofContext<'_>) -> Result<Self> {
         let system = stage.setup.answers.vms.first().and_then(|vm| vm.disks().first());
         if stage.lab.hypervisor() != LabProfile::Uml || !system.is_some_and(|disk| matches!(disk.image, Image::Demo)) {
             return Ok(Self(None));
@@ -36,12 +36,12 @@ impl GuestProof {
     }
 
     /// Runs another proof while the guest writes records. `restarts`: whether the guest has to boot again, if that is known.
-    pub fn through<'a>(
+    pub fn verify_during<'a>(
         &mut self,
-        stage: &mut Stage<'a>,
+        stage: &mut ProofContext<'a>,
         event: &str,
         restarts: Option<bool>,
-        prove: impl FnOnce(&mut Stage<'a>) -> Result<()>,
+        prove: impl FnOnce(&mut ProofContext<'a>) -> Result<()>,
     ) -> Result<()> {
         let Some(recorder) = &mut self.0 else { return prove(stage) };
         let before = retry(stage, || recorder.write())?;
@@ -75,12 +75,12 @@ impl GuestProof {
     }
 }
 
-fn retry<T>(stage: &Stage<'_>, mut ask: impl FnMut() -> Result<T>) -> Result<T> {
+fn retry<T>(stage: &ProofContext<'_>, mut ask: impl FnMut() -> Result<T>) -> Result<T> {
     let mut wait = Wait::new(stage.cancel, "an answer of the guest", BOOT, PAUSE);
     loop {
         match ask() {
             Ok(answer) => return Ok(answer),
-            Err(error) => wait.again(&format!("{error:#}"))?,
+            Err(error) => wait.pause_or_time_out(&format!("{error:#}"))?,
         }
     }
 }

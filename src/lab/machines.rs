@@ -173,12 +173,12 @@ pub trait Lab: Send {
 
     /// A second way to control the machines' power: a power strip with its own power supply. The strip speaks the same
     /// protocol as the BMCs, at different addresses. An engine without a power strip returns the BMCs.
-    fn strips(&self) -> [Bmc; 2] {
+    fn power_strips(&self) -> [Bmc; 2] {
         self.bmcs()
     }
 
     /// Cuts or restores the power of the power strip's management interface. The machines keep running.
-    fn set_strips(&mut self, _up: bool) -> Result<()> {
+    fn set_power_strips(&mut self, _up: bool) -> Result<()> {
         Ok(())
     }
 
@@ -195,17 +195,17 @@ pub trait Lab: Send {
 
     /// The power commands that a machine's BMC has executed since it started, in order and in ipmi_sim's words, such as
     /// `set power 0` or `set reset 1`.
-    fn switched(&self, machine: Machine) -> Vec<String>;
+    fn power_commands(&self, machine: Machine) -> Vec<String>;
 
     /// How to log in to a machine.
     fn login(&self, machine: Machine) -> Login;
 
     /// The time limit from power-on or reboot until SSH responds. Not an estimate of the usual time.
-    fn patience(&self) -> Duration;
+    fn boot_timeout(&self) -> Duration;
 
     /// Powers both machines off and removes everything that this run created, except the cache.
     ///
     /// # Errors
     /// When something is left behind; says what.
-    fn gone(&mut self) -> Result<()>;
+    fn destroy(&mut self) -> Result<()>;
 }

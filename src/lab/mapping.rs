@@ -7,8 +7,8 @@ use super::machines::Sbd;
 use super::recorder;
 use crate::answers::load::{self, Secrets};
 use crate::answers::{
-    Accelerator, Answers, Bmc, Create, Disk, DiskBus, Fencing, FencingMethod, Firmware, HypervisorKind, Image,
-    Interface, LabProfile, Layout, Origin, Reach, Secret, Vm, VmSource, Witness,
+    Accelerator, Answers, Bmc, Connection, Create, Disk, DiskBus, Fencing, FencingMethod, Firmware, HypervisorKind,
+    Image, Interface, LabProfile, Layout, Origin, Secret, Vm, VmSource, Witness,
 };
 
 /// Cluster addresses of the machines.
@@ -31,7 +31,7 @@ pub fn data_mib(disks: usize) -> u64 {
 
 /// The properties of the machines that the answers depend on.
 #[derive(Debug, Clone)]
-pub struct Ground {
+pub struct LabEnvironment {
     /// Path of the backing device.
     pub device: String,
     /// What runs the VMs on the machines.
@@ -84,7 +84,7 @@ pub fn with_layout(mut answers: Answers, layout: Layout) -> Answers {
 }
 
 /// Adapts the answers to the lab's machines; returns them with one line for each replaced value.
-pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
+pub fn adapt_answers(mut answers: Answers, ground: &LabEnvironment) -> (Answers, Vec<String>) {
     let mut lines = Vec::new();
     let mut change = |what: String, from: String, to: &str| {
         if from != to {
@@ -135,7 +135,7 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
             own.map_or("none: only --engine uml has a third machine", String::as_str),
         );
         answers.witness = own.map(|address| Witness {
-            ssh: Reach::Ssh { user: "root".to_owned(), host: address.clone(), port: None },
+            ssh: Connection::Ssh { user: "root".to_owned(), host: address.clone(), port: None },
             host_key: None,
             address: address.clone(),
         });
@@ -152,7 +152,7 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
     }
     let mut numbers = (1..=recorder::MOST_GUESTS).filter(|_| ground.hypervisor == LabProfile::Uml);
     for vm in &mut answers.vms {
-        smaller(vm, &mut change);
+        shrink_vm(vm, &mut change);
         connect(vm, numbers.next(), &mut change);
     }
     // The proofs watch the first VM's writes, and a blank disk has no system that could write.
@@ -179,7 +179,7 @@ pub fn placeholders() -> [Bmc; 2] {
 /// Adapts the fencing method. `ssh` is unchanged, and so is `sbd` if the machines have a shared disk and watchdogs.
 /// Every other method uses the machines' BMCs: `ipmi` directly, and an agent by becoming fence_ipmilan. Multiple levels
 /// are adapted in the same way, except that the levels after the first use the machines' power strip.
-fn fencing(fencing: &mut Fencing, ground: &Ground, change: &mut dyn FnMut(String, String, &str)) {
+fn fencing(fencing: &mut Fencing, ground: &LabEnvironment, change: &mut dyn FnMut(String, String, &str)) {
     let from = fencing.method.name().to_owned();
     watchdog(&mut fencing.method, ground, change);
     match (&mut fencing.method, &ground.sbd) {
@@ -196,10 +196,10 @@ fn fencing(fencing: &mut Fencing, ground: &Ground, change: &mut dyn FnMut(String
             for (index, method) in methods.iter_mut().enumerate() {
                 // When one level fails, the next must not fail with it.
                 let switches = if index == 0 { &ground.bmcs } else { &ground.strips };
-                by_bmc(method, &format!("fencing.levels[{index}]"), switches, change);
+                use_bmcs(method, &format!("fencing.levels[{index}]"), switches, change);
             }
         }
-        (method, _) => by_bmc(method, "fencing", &ground.bmcs, change),
+        (method, _) => use_bmcs(method, "fencing", &ground.bmcs, change),
     }
     fencing.accept_unsafe_ssh = fencing.method.uses_ssh();
     // A QEMU machine has its own watchdog.
@@ -210,7 +210,7 @@ fn fencing(fencing: &mut Fencing, ground: &Ground, change: &mut dyn FnMut(String
 
 /// Makes the method `watchdog` use the machines' watchdog device. Without a witness, the machines' BMCs replace the
 /// method.
-fn watchdog(method: &mut FencingMethod, ground: &Ground, change: &mut dyn FnMut(String, String, &str)) {
+fn watchdog(method: &mut FencingMethod, ground: &LabEnvironment, change: &mut dyn FnMut(String, String, &str)) {
     match (method, &ground.witness) {
         (FencingMethod::Watchdog { watchdog }, Some((_, own))) => {
             change("fencing, watchdog".to_owned(), watchdog.clone(), own);
@@ -225,7 +225,7 @@ fn watchdog(method: &mut FencingMethod, ground: &Ground, change: &mut dyn FnMut(
 }
 
 /// Makes one method use the machines' BMCs.
-fn by_bmc(method: &mut FencingMethod, place: &str, bmcs: &[Bmc; 2], change: &mut dyn FnMut(String, String, &str)) {
+fn use_bmcs(method: &mut FencingMethod, place: &str, bmcs: &[Bmc; 2], change: &mut dyn FnMut(String, String, &str)) {
     match method {
         FencingMethod::Ipmi { nodes } => {
             for (index, (asked, own)) in nodes.iter().zip(bmcs).enumerate() {
@@ -251,7 +251,7 @@ fn by_bmc(method: &mut FencingMethod, place: &str, bmcs: &[Bmc; 2], change: &mut
     }
 }
 
-fn smaller(vm: &mut Vm, change: &mut dyn FnMut(String, String, &str)) {
+fn shrink_vm(vm: &mut Vm, change: &mut dyn FnMut(String, String, &str)) {
     let place = |key: &str| format!("vms.{}.{key}", vm.name);
     let own = &mut vm.provisioning;
     for iso in std::mem::take(&mut own.iso) {
@@ -319,8 +319,8 @@ fn connect(vm: &mut Vm, number: Option<u8>, change: &mut dyn FnMut(String, Strin
 mod tests {
     use super::*;
 
-    fn ground(bmcs: [Bmc; 2]) -> Ground {
-        Ground {
+    fn ground(bmcs: [Bmc; 2]) -> LabEnvironment {
+        LabEnvironment {
             device: "/dev/ubdb3".to_owned(),
             hypervisor: LabProfile::StandIn,
             strips: bmcs.clone(),
@@ -347,7 +347,7 @@ mod tests {
                 skip_proof: false,
                 replace: false,
             };
-            let (mapped, lines) = onto(Answers { fencing, ..tutorial() }, &ground);
+            let (mapped, lines) = adapt_answers(Answers { fencing, ..tutorial() }, &ground);
             assert!(mapped.refusals().is_empty());
             (mapped.fencing.method, lines.join("\n"))
         };
@@ -383,7 +383,7 @@ mod tests {
     fn the_first_vm_gets_a_system_if_its_disk_is_blank() {
         let blank = |name| Vm::new(name, VmSource::plain(MEMORY_MIB, 1, Disk::new(DISK_BYTES, Image::Blank)));
         let answers = Answers { vms: vec![blank("web"), blank("db")], ..tutorial() };
-        let (mapped, lines) = onto(answers, &ground(placeholders()));
+        let (mapped, lines) = adapt_answers(answers, &ground(placeholders()));
         assert!(matches!(mapped.vms[0].disks()[0].image, Image::Demo));
         assert!(matches!(mapped.vms[1].disks()[0].image, Image::Blank));
         assert!(lines.join("\n").contains("vms.web.image: blank becomes demo"), "{lines:?}");
@@ -392,13 +392,13 @@ mod tests {
     #[test]
     fn sbd_stays_sbd_where_the_machines_have_what_it_needs() {
         let own = Sbd { disk: "/dev/ubdc".to_owned(), watchdog: "/dev/watchdog0".to_owned() };
-        let ground = Ground { sbd: Some(own), ..ground(placeholders()) };
+        let ground = LabEnvironment { sbd: Some(own), ..ground(placeholders()) };
         let mut answers = tutorial();
         answers.fencing.method = FencingMethod::Sbd {
             devices: vec!["/dev/sdy".to_owned(), "/dev/sdz".to_owned()],
             watchdog: "/dev/watchdog".to_owned(),
         };
-        let (mapped, lines) = onto(answers, &ground);
+        let (mapped, lines) = adapt_answers(answers, &ground);
         let FencingMethod::Sbd { devices, watchdog } = mapped.fencing.method else { panic!("not sbd") };
         assert_eq!((devices, watchdog.as_str()), (vec!["/dev/ubdc".to_owned()], "/dev/watchdog0"));
         assert!(lines.contains(&"fencing.devices: /dev/sdy, /dev/sdz becomes /dev/ubdc".to_owned()), "{lines:?}");
@@ -411,7 +411,7 @@ mod tests {
         answers.nodes[0].name = "alpha".to_owned();
         answers.nodes[0].address = Ipv4Addr::new(192, 0, 2, 1);
         let ground = ground(placeholders());
-        let (mapped, lines) = onto(answers, &ground);
+        let (mapped, lines) = adapt_answers(answers, &ground);
         assert_eq!(mapped.nodes[0].name, "alpha");
         assert_eq!(mapped.nodes[0].address, CLUSTER[0]);
         assert_eq!(mapped.vms[0].name, "vm01");

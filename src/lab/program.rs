@@ -44,21 +44,21 @@ pub struct Program {
     file: Option<PathBuf>,
     /// The answers file to pass.
     pub answers: PathBuf,
-    places: GlobalOptions,
+    global_options: GlobalOptions,
     state: PathBuf,
     cluster: String,
 }
 
 /// How a run ended.
 #[derive(Debug)]
-pub struct Ran {
+pub struct RunResult {
     /// Exit code.
     pub code: u8,
     /// The run's lines in the journal.
     lines: Vec<Line>,
 }
 
-impl Ran {
+impl RunResult {
     /// How many actions changed something.
     #[must_use]
     pub fn changed(&self) -> usize {
@@ -84,12 +84,12 @@ impl Program {
     pub fn new(file: Option<PathBuf>, setup: &Setup, lab: LabProfile) -> Result<Self> {
         let answers = setup.state.join("answers.yaml");
         write_private(&answers, &written::text(&setup.answers)?)?;
-        let places = GlobalOptions { lab: Some(lab), ..setup.places.clone() };
-        Ok(Self { file, answers, places, state: setup.state.clone(), cluster: setup.answers.cluster.clone() })
+        let global_options = GlobalOptions { lab: Some(lab), ..setup.global_options.clone() };
+        Ok(Self { file, answers, global_options, state: setup.state.clone(), cluster: setup.answers.cluster.clone() })
     }
 
     /// A copy of this program that uses other answers, which are written to a file called `name`.
-    pub fn with(&self, answers: &Answers, name: &str) -> Result<Self> {
+    pub fn with_answers(&self, answers: &Answers, name: &str) -> Result<Self> {
         let file = self.state.join(name);
         write_private(&file, &written::text(answers)?)?;
         Ok(Self { answers: file, ..self.clone() })
@@ -98,23 +98,23 @@ impl Program {
     /// The command line as a user would type it.
     #[must_use]
     pub fn command_line(&self, command: &str) -> String {
-        self.places.command(command, &self.answers)
+        self.global_options.command(command, &self.answers)
     }
 
     fn cmd(&self, words: &[&str]) -> Result<duct::Expression> {
         let program = self.file.clone().map_or_else(program_file, Ok)?;
         let mut line: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        line.extend(self.places.options(&crate::run::config::Source::File(self.answers.clone())));
+        line.extend(self.global_options.options(&crate::run::config::Source::File(self.answers.clone())));
         Ok(duct::cmd(program, line).stdin_null().unchecked())
     }
 
     /// Starts a command, and discards its output.
-    pub fn begin(&self, words: &[&str]) -> Result<duct::Handle> {
+    pub fn spawn(&self, words: &[&str]) -> Result<duct::Handle> {
         self.cmd(words)?.stdout_null().stderr_null().start().with_context(|| format!("starting hapair {}", words[0]))
     }
 
     /// Runs a command to completion, and shows its output. Fails if the command can't be started, or on Ctrl-C.
-    pub fn run(&self, words: &[&str], cancel: &Cancel) -> Result<Ran> {
+    pub fn run(&self, words: &[&str], cancel: &Cancel) -> Result<RunResult> {
         let before = self.journal()?.len();
         let child = self.cmd(words)?.start().with_context(|| format!("starting hapair {}", words[0]))?;
         let output = loop {
@@ -132,11 +132,11 @@ impl Program {
         let lines = self.journal()?;
         // The journal drops old runs, so it may be shorter than before.
         let lines = if lines.len() > before { lines[before..].to_vec() } else { lines };
-        Ok(Ran { code, lines })
+        Ok(RunResult { code, lines })
     }
 
     /// Like [`Program::run`], but the command has to succeed.
-    pub fn run_ok(&self, words: &[&str], cancel: &Cancel) -> Result<Ran> {
+    pub fn run_ok(&self, words: &[&str], cancel: &Cancel) -> Result<RunResult> {
         let ran = self.run(words, cancel)?;
         if ran.code != exit::DONE {
             bail!("hapair {} ended with exit code {}", words.join(" "), ran.code);

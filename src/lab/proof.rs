@@ -9,9 +9,9 @@ use super::program::Program;
 use super::until_up;
 use super::wait::{Interrupted, Wait};
 use crate::answers::{Answers, HypervisorKind, Layout};
-use crate::command::{print, say};
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::trouble::Kind;
+use crate::command::{print, print_message};
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::problem::Kind;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::cluster::{CRM_MON, ClusterView};
 use crate::pair::drbd::{self, Connection, Role};
@@ -21,16 +21,16 @@ use crate::run::cancel::Cancel;
 use crate::run::setup::Setup;
 
 /// How long a pair may take to come back by itself: DRBD, two mounts and a VM, on emulated machines.
-pub const RETURN: Duration = Duration::from_secs(2700);
+pub const RECOVERY_TIMEOUT: Duration = Duration::from_secs(2700);
 /// How long a VM may take to move.
-const MOVE: Duration = Duration::from_secs(1500);
+const MIGRATION_TIMEOUT: Duration = Duration::from_secs(1500);
 /// How long the cluster may take to restart a resource after one late monitor.
 const RESTART: Duration = Duration::from_secs(300);
 /// How long a guest may take until it writes (again). An emulated one boots for minutes.
-const SILENCE: Duration = Duration::from_secs(900);
+const TICK_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// What the proofs work with.
-pub struct Stage<'a> {
+pub struct ProofContext<'a> {
     /// The machines.
     pub lab: &'a mut dyn Lab,
     /// The setup that was installed on the machines.
@@ -42,7 +42,7 @@ pub struct Stage<'a> {
     pub cancel: &'a Cancel,
 }
 
-impl Stage<'_> {
+impl ProofContext<'_> {
     /// Reconnects and waits until both machines respond. They may have been rebooted since the last command.
     pub fn reconnect(&mut self) -> Result<()> {
         for at in At::BOTH {
@@ -53,7 +53,7 @@ impl Stage<'_> {
 }
 
 /// Proves that the pair is healthy as it is, without causing any failure.
-pub fn prove_health(stage: &Stage<'_>) -> Result<()> {
+pub fn prove_health(stage: &ProofContext<'_>) -> Result<()> {
     prove_mirror(stage.setup, stage.pair)?;
     prove_mount(stage.setup, stage.pair)?;
     prove_cluster(stage)
@@ -82,7 +82,7 @@ fn prove_each_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
         let devices = drbd::proc(&text).devices;
         let sound = |device: &drbd::Device| {
             let roles = [device.role, device.peer_role];
-            device.whole() && [[Role::Primary, Role::Secondary], [Role::Secondary, Role::Primary]].contains(&roles)
+            device.is_in_sync() && [[Role::Primary, Role::Secondary], [Role::Secondary, Role::Primary]].contains(&roles)
         };
         if devices.len() != disks(&setup.answers) || !devices.iter().all(sound) {
             bail!("{}: not every VM has a healthy mirror that is primary on one node: {text}", node.name);
@@ -94,7 +94,7 @@ fn prove_each_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
 
 /// Proves that both copies of each VM's disk are identical, block by block, although nothing was copied when they were
 /// created.
-pub fn prove_equal_copies(stage: &Stage<'_>) -> Result<()> {
+pub fn prove_equal_copies(stage: &ProofContext<'_>) -> Result<()> {
     // A disk that was just enlarged is still being copied.
     until_in_sync(stage)?;
     for vm in &stage.setup.answers.vms {
@@ -109,26 +109,26 @@ pub fn prove_equal_copies(stage: &Stage<'_>) -> Result<()> {
 }
 
 /// Waits until every mirror is connected and has two equal copies.
-pub(super) fn until_in_sync(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn until_in_sync(stage: &ProofContext<'_>) -> Result<()> {
     let mut wait = Wait::new(stage.cancel, "the mirrors to be in sync", RESTART, Duration::from_secs(2));
     loop {
         let text = exec(stage.pair, At::First, &Cmd::read(["cat", "/proc/drbd"]))?;
-        if drbd::proc(&text).devices.iter().all(drbd::Device::whole) {
+        if drbd::proc(&text).devices.iter().all(drbd::Device::is_in_sync) {
             return Ok(());
         }
-        wait.again(&device_lines(&text).collect::<Vec<_>>().join("; "))?;
+        wait.pause_or_time_out(&device_lines(&text).collect::<Vec<_>>().join("; "))?;
     }
 }
 
 /// Returns `/proc/drbd` of the first node, once no device's state starts with `state`.
-fn settled(stage: &Stage<'_>, what: &str, state: &str) -> Result<String> {
+fn settled(stage: &ProofContext<'_>, what: &str, state: &str) -> Result<String> {
     let mut wait = Wait::new(stage.cancel, what, RESTART, Duration::from_secs(2));
     loop {
         let text = exec(stage.pair, At::First, &Cmd::read(["cat", "/proc/drbd"]))?;
         if !text.contains(state) {
             return Ok(text);
         }
-        wait.again(&device_lines(&text).collect::<Vec<_>>().join("; "))?;
+        wait.pause_or_time_out(&device_lines(&text).collect::<Vec<_>>().join("; "))?;
     }
 }
 
@@ -149,7 +149,7 @@ pub(super) fn prove_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
         let proc = drbd::proc(&text);
         let Some(device) = proc.minor(drbd::MINOR) else { bail!("{}: DRBD's resource is not up: {text}", node.name) };
         if device.connection != Connection::Connected
-            || !device.whole()
+            || !device.is_in_sync()
             || [device.role, device.peer_role] != [Role::Primary; 2]
         {
             bail!("{}: DRBD is not Primary and UpToDate on both sides: {text}", node.name);
@@ -191,15 +191,15 @@ pub(super) fn prove_mount(setup: &Setup, pair: &Pair) -> Result<()> {
 
 /// Proves that the cluster is online with quorum. Lets the cluster finish restarting resources first, because on a busy
 /// host an agent's monitor operation is occasionally late.
-pub(super) fn prove_cluster(stage: &Stage<'_>) -> Result<()> {
-    let Stage { setup, pair, cancel, .. } = stage;
+pub(super) fn prove_cluster(stage: &ProofContext<'_>) -> Result<()> {
+    let ProofContext { setup, pair, cancel, .. } = stage;
     let mut wait = Wait::new(cancel, "a healthy cluster", RESTART, Duration::from_secs(5));
     loop {
         let missing = missing(setup, &view(pair, At::First)?);
         if missing.is_empty() {
             break;
         }
-        wait.again(&missing.join("; "))?;
+        wait.pause_or_time_out(&missing.join("; "))?;
     }
     let text = exec(pair, At::First, &Cmd::read(["crm_mon", "-1", "-n"]))?;
     let seen: Vec<String> = text.lines().filter(|line| line.contains('*')).map(|line| line.trim().to_owned()).collect();
@@ -208,19 +208,19 @@ pub(super) fn prove_cluster(stage: &Stage<'_>) -> Result<()> {
 
 /// Proves that both nodes have recorded that each node was fenced by the other, and that the BMCs, if there are any,
 /// confirm this.
-pub(super) fn prove_fencing(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn prove_fencing(stage: &ProofContext<'_>) -> Result<()> {
     let kept = At::BOTH.map(|at| {
         let node = stage.pair.at(at);
-        node.exec(&fencing::look()).map(|output| fencing::parse(&output)).with_context(|| node.name.clone())
+        node.exec(&fencing::query()).map(|output| fencing::parse(&output)).with_context(|| node.name.clone())
     });
     let [first, second] = kept;
     let (first, second) = (first?, second?);
     // `hapair status` compares the records with the current fencing configuration.
-    let status = ClusterStatus::look(&stage.setup.answers, stage.pair);
-    if let Some(trouble) =
-        status.troubles.iter().find(|trouble| [Kind::FencingNotProved, Kind::FencingUntold].contains(&trouble.kind))
+    let status = ClusterStatus::query(&stage.setup.answers, stage.pair);
+    if let Some(problem) =
+        status.problems.iter().find(|problem| [Kind::FencingNotProved, Kind::FencingUntold].contains(&problem.kind))
     {
-        bail!("`hapair status` reports: {}", trouble.what);
+        bail!("`hapair status` reports: {}", problem.what);
     }
     let mut seen = Vec::new();
     for machine in Machine::BOTH {
@@ -232,8 +232,8 @@ pub(super) fn prove_fencing(stage: &Stage<'_>) -> Result<()> {
                 second.proofs
             );
         };
-        seen.push(proof.words());
-        let switched = stage.lab.switched(machine);
+        seen.push(proof.describe());
+        let switched = stage.lab.power_commands(machine);
         if proof.method == "ipmi" {
             if !switched.iter().any(|what| what == "set reset 1" || what == "set power 0") {
                 bail!("the BMC of {name} got no command to switch it off: {switched:?}");
@@ -269,11 +269,11 @@ pub(super) fn host_of(view: &ClusterView, vm: &str) -> Option<String> {
 }
 
 /// Moves the VM to the other node and back.
-pub(super) fn prove_move(stage: &Stage<'_>, vm: &str) -> Result<()> {
+pub(super) fn prove_move(stage: &ProofContext<'_>, vm: &str) -> Result<()> {
     let (setup, pair) = (stage.setup, stage.pair);
     let home = host_of(&view(pair, At::First)?, vm).with_context(|| format!("{vm} is not running on any node"))?;
     let at = if home == pair.at(At::First).name { At::First } else { At::Second };
-    let live = variables::live(&setup.answers);
+    let live = variables::supports_live_migration(&setup.answers);
     let mut seen = Vec::new();
     for target in [at.peer(), at] {
         let name = pair.at(target).name.clone();
@@ -287,7 +287,7 @@ pub(super) fn prove_move(stage: &Stage<'_>, vm: &str) -> Result<()> {
         } else {
             stage.hapair.run_ok(&["vm", "move", vm, &name], stage.cancel)?;
         }
-        until(stage, MOVE, &format!("{vm} on {name}"), |view| {
+        until(stage, MIGRATION_TIMEOUT, &format!("{vm} on {name}"), |view| {
             let mut missing = missing(setup, view);
             match host_of(view, vm) {
                 Some(host) if host == name => {}
@@ -324,10 +324,10 @@ pub(super) fn prove_move(stage: &Stage<'_>, vm: &str) -> Result<()> {
 }
 
 /// Cuts the power of both machines and starts them again: the pair and its VMs have to come back by themselves.
-pub(super) fn prove_power_cut(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn prove_power_failure(stage: &mut ProofContext<'_>) -> Result<()> {
     let (setup, pair) = (stage.setup, stage.pair);
     let boot_ids = boot_ids(pair)?;
-    say("cutting the power of both machines");
+    print_message("cutting the power of both machines");
     for machine in Machine::BOTH {
         stage.lab.power_off(machine)?;
     }
@@ -341,11 +341,14 @@ pub(super) fn prove_power_cut(stage: &mut Stage<'_>) -> Result<()> {
     let began = Instant::now();
     until_up(stage.lab, pair, stage.cancel)?;
     let up = began.elapsed();
-    say(&format!("both machines answer again after {:.0} s; the pair now has to recover by itself", up.as_secs_f64()));
+    print_message(&format!(
+        "both machines answer again after {:.0} s; the pair now has to recover by itself",
+        up.as_secs_f64()
+    ));
     if self::boot_ids(pair)?.iter().zip(&boot_ids).any(|(after, before)| after == before) {
         bail!("a machine did not reboot: its power was not cut");
     }
-    until(stage, RETURN, "the pair to come back by itself", |view| missing(setup, view))?;
+    until(stage, RECOVERY_TIMEOUT, "the pair to come back by itself", |view| missing(setup, view))?;
     until_in_sync(stage)?;
     let back = began.elapsed();
     prove_mirror(setup, pair)?;
@@ -413,14 +416,14 @@ pub(super) fn last_tick(setup: &Setup, pair: &Pair, at: At, vm: &str, limit: Dur
 
 /// Waits until the guest writes a new tick. The tick already on the disk proves nothing: it may predate a migration,
 /// and the cluster reports a guest as started as soon as the guest begins to boot.
-pub fn next_tick(stage: &Stage<'_>, vm: &str) -> Result<Tick> {
-    let mut wait = Wait::new(stage.cancel, format!("a tick of {vm}"), SILENCE, Duration::from_secs(1));
+pub fn next_tick(stage: &ProofContext<'_>, vm: &str) -> Result<Tick> {
+    let mut wait = Wait::new(stage.cancel, format!("a tick of {vm}"), TICK_TIMEOUT, Duration::from_secs(1));
     let mut found = None;
     loop {
         match ticks(stage.setup, stage.pair, At::First, vm) {
             Ok(now) if found.as_ref().is_some_and(|found| *found != now) => return Ok(now),
-            Ok(now) => wait.again(&format!("the last was {:?}", found.insert(now)))?,
-            Err(error) => wait.again(&format!("{error:#}"))?,
+            Ok(now) => wait.pause_or_time_out(&format!("the last was {:?}", found.insert(now)))?,
+            Err(error) => wait.pause_or_time_out(&format!("{error:#}"))?,
         }
     }
 }
@@ -431,12 +434,12 @@ pub(super) fn view(pair: &Pair, at: At) -> Result<ClusterView> {
 
 /// Waits until `missing` returns an empty list.
 pub fn until(
-    stage: &Stage<'_>,
+    stage: &ProofContext<'_>,
     limit: Duration,
     what: &str,
     missing: impl Fn(&ClusterView) -> Vec<String>,
 ) -> Result<()> {
-    let mut wait = Wait::new(stage.cancel, what, limit, Duration::from_secs(3)).gently();
+    let mut wait = Wait::new(stage.cancel, what, limit, Duration::from_secs(3)).with_backoff();
     loop {
         let missing = match view(stage.pair, At::First) {
             Ok(view) => missing(&view),
@@ -445,7 +448,7 @@ pub fn until(
         if missing.is_empty() {
             return Ok(());
         }
-        if let Err(error) = wait.again(&missing.join("; ")) {
+        if let Err(error) = wait.pause_or_time_out(&missing.join("; ")) {
             if error.is::<Interrupted>() {
                 return Err(error);
             }

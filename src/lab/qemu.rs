@@ -28,7 +28,7 @@ pub use self::emulator::{Bug, Emulator, TOOLS, TOOLS_WITHOUT_ROOT, kvm_works, mi
 use self::chassis::Chassis;
 use self::clock::Clock;
 use self::hardware::Hardware;
-use self::management::FarEnd;
+use self::management::HostEndpoint;
 use self::serve::Server;
 use super::bmc::{self, Bmc, Chassis as _};
 use super::cache;
@@ -55,7 +55,7 @@ pub struct Qemu {
     bmcs: [Bmc; 2],
     machines: [Arc<Chassis>; 2],
     /// The machines' connections to the BMCs, which are closed when the lab is dropped.
-    _management: [FarEnd; 2],
+    _management: [HostEndpoint; 2],
     folder: PathBuf,
     scratch: PathBuf,
     /// The package source, which stops when the lab is dropped.
@@ -72,14 +72,14 @@ pub fn new(spec: &MachineSpec, options: &Options, say: &dyn Fn(&str)) -> Result<
     if let Some(text) = missing(options.qemu.as_deref()) {
         bail!(text);
     }
-    let emulator = Emulator::look(options.qemu.as_deref())?;
+    let emulator = Emulator::detect(options.qemu.as_deref())?;
     say(&format!(
         "QEMU {} {}",
         emulator.version,
         if emulator.kvm { "with KVM" } else { "emulates the machines: KVM doesn't work here" }
     ));
     if spec.hypervisor == HypervisorKind::Kvm && emulator.bug == Bug::Unknown {
-        bail!("the machines couldn't run any KVM guest: {}; use --engine uml", emulator.no_guests());
+        bail!("the machines couldn't run any KVM guest: {}; use --engine uml", emulator.no_nesting_reason());
     }
     enough_memory()?;
     let clock = if emulator.kvm { None } else { Some(Clock::start()?) };
@@ -123,7 +123,7 @@ pub fn new(spec: &MachineSpec, options: &Options, say: &dyn Fn(&str)) -> Result<
     let hardware = [make(Machine::First)?, make(Machine::Second)?];
     fs::write(known_hosts_file(&folder), known_hosts).context("write the machines' host keys")?;
     let ports = [bmc_first, bmc_second];
-    let far_end = |hardware: &Hardware| FarEnd::start(&hardware.far_end(), &hardware.management(), ports);
+    let far_end = |hardware: &Hardware| HostEndpoint::start(&hardware.far_end(), &hardware.management(), ports);
     let management = [far_end(&hardware[0])?, far_end(&hardware[1])?];
     let machines = hardware.map(|hardware| {
         let mut arguments = emulator.processor();
@@ -205,7 +205,7 @@ impl Lab for Qemu {
             Bug::Present => Some(format!(
                 "QEMU {version}'s emulation has a bug that halts PVH guests of Debian 12 at once. KVM doesn't have it, and --qemu PATH selects an emulator without it"
             )),
-            Bug::Unknown => Some(self.emulator.no_guests()),
+            Bug::Unknown => Some(self.emulator.no_nesting_reason()),
         };
         if let Some(reason) = reason {
             limits.push(format!("PVH guests can't run here, and PV guests can't migrate live, so no live migration is rehearsed: {reason}."));
@@ -257,15 +257,15 @@ impl Lab for Qemu {
     }
 
     fn set_bmc(&mut self, machine: Machine, up: bool) -> Result<()> {
-        self.bmcs[machine.index()].set(up)
+        self.bmcs[machine.index()].set_powered(up)
     }
 
     fn set_broken(&mut self, machine: Machine, broken: bool) {
         self.bmcs[machine.index()].set_broken(broken);
     }
 
-    fn switched(&self, machine: Machine) -> Vec<String> {
-        self.bmcs[machine.index()].done()
+    fn power_commands(&self, machine: Machine) -> Vec<String> {
+        self.bmcs[machine.index()].executed_commands()
     }
 
     fn login(&self, machine: Machine) -> Login {
@@ -277,11 +277,11 @@ impl Lab for Qemu {
         }
     }
 
-    fn patience(&self) -> Duration {
-        self.emulator.patience()
+    fn boot_timeout(&self) -> Duration {
+        self.emulator.boot_timeout()
     }
 
-    fn gone(&mut self) -> Result<()> {
+    fn destroy(&mut self) -> Result<()> {
         for bmc in &mut self.bmcs {
             bmc.end()?;
         }

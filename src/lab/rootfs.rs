@@ -38,7 +38,7 @@ pub struct Hook {
 
 /// For an image that already has the packages: masks the daemons that would form a cluster of one node, as an install
 /// does (`src/plan/action/packages/run.sh`).
-pub const HELD: Hook = Hook {
+pub const MASK_CLUSTER_DAEMONS: Hook = Hook {
     when: "essential",
     command: r#"mkdir -p "$1/etc/systemd/system" && for name in corosync pacemaker; do ln -s /dev/null "$1/etc/systemd/system/$name.service"; done"#,
 };

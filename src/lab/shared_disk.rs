@@ -3,7 +3,7 @@
 
 use anyhow::{Result, bail};
 
-use super::proof::{self, Stage};
+use super::proof::{self, ProofContext};
 use crate::command::print;
 use crate::exit;
 use crate::node::{At, Cmd};
@@ -13,7 +13,7 @@ use crate::node::{At, Cmd};
 ///
 /// # Errors
 /// When the install doesn't stop there, or a disk can't be prepared.
-pub(super) fn prepare(stage: &Stage<'_>, disks: &[String]) -> Result<()> {
+pub(super) fn prepare(stage: &ProofContext<'_>, disks: &[String]) -> Result<()> {
     let ran = stage.hapair.run(&["install"], stage.cancel)?;
     let Some(failure) = ran.failure().filter(|failure| {
         let words = format!("{} {}", failure.what, failure.stderr.join(" "));

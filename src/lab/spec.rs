@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 
 use super::machines::{MachineSpec, Sbd};
-use super::mapping::{self, Ground};
+use super::mapping::{self, LabEnvironment};
 use super::options::{Engine, Options};
 use crate::answers::{Answers, Create, LabProfile, Layout, Vm};
 use crate::plan::Plan;
@@ -35,26 +35,26 @@ pub(super) fn spec(
     args: &Options,
     engine: Engine,
     answers: &Answers,
-    places: &GlobalOptions,
+    global_options: &GlobalOptions,
     scratch: &Path,
 ) -> Result<MachineSpec> {
     let sbd = answers.fencing.method.uses_sbd();
     // The packages that the machines must be able to install are taken from the plan, so that there is no second list of them.
-    let ground = Ground {
+    let ground = LabEnvironment {
         device: "/dev/sda3".to_owned(),
-        hypervisor: hypervisor(engine, places),
+        hypervisor: hypervisor(engine, global_options),
         bmcs: mapping::placeholders(),
         strips: mapping::placeholders(),
         // The device names make no difference to what is installed.
         sbd: sbd.then(|| Sbd { disk: String::new(), watchdog: String::new() }),
         witness: (engine == Engine::Uml).then(Default::default),
     };
-    let (mapped, _) = mapping::onto(answers.clone(), &ground);
-    let setup = Setup::new(mapped, places.clone())?;
+    let (mapped, _) = mapping::adapt_answers(answers.clone(), &ground);
+    let setup = Setup::new(mapped, global_options.clone())?;
     let (platform, found) = setup.offline()?;
     let mut offered = packages(&setup.plan(&platform, &found, &crate::plan::secrets::Secrets::placeholders())?);
     // For `hapair vm add --from`.
-    if args.keep || places.lab == Some(LabProfile::StandIn) {
+    if args.keep || global_options.lab == Some(LabProfile::StandIn) {
         offered.extend(platform.packages(&["images"]).into_iter().map(str::to_owned));
     }
     // One image serves both layouts and every scenario: building one takes minutes.
@@ -105,10 +105,10 @@ pub(super) fn spec(
 
 /// What runs the VMs. The stand-in (`--lab stand-in`) is for releases that don't support emulation, and for images
 /// without an operating system.
-fn hypervisor(engine: Engine, places: &GlobalOptions) -> LabProfile {
+fn hypervisor(engine: Engine, global_options: &GlobalOptions) -> LabProfile {
     match engine {
         Engine::Qemu => LabProfile::Whole,
-        _ if places.lab == Some(LabProfile::StandIn) => LabProfile::StandIn,
+        _ if global_options.lab == Some(LabProfile::StandIn) => LabProfile::StandIn,
         _ => LabProfile::Uml,
     }
 }

@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 
-pub use self::namespace::{enter_namespace, entrance, inside};
+pub use self::namespace::{enter_command, enter_namespace, inside};
 pub use self::tools::{TOOLS, TOOLS_WITHOUT_ROOT, missing};
 
 use self::chassis::Chassis;
@@ -57,7 +57,7 @@ const KERNEL_VERSION: &str = "kernel";
 /// How long a machine stays off during a reset. A real server runs its self-test for a minute before it starts
 /// anything. These machines come back almost immediately, while they are still being fenced, which is a harder test for
 /// the other node (`templates/boot/o2net.service.tera`).
-const DARK: Duration = Duration::from_secs(2);
+const RESET_OFF_TIME: Duration = Duration::from_secs(2);
 
 /// Two machines, and the network between them.
 #[derive(Debug)]
@@ -151,7 +151,7 @@ pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
         image::witness_seed(&seed, &network, &keys)?;
         let (seed, disk) = (open(&seed)?, tempfile::tempfile_in(&spec.scratch).context("create the witness's disk")?);
         let mut arguments = common_arguments("witness", WITNESS_MIB, &path_of(&disk), &seed, &packages);
-        arguments.push(card(0, network::WITNESS_PLUG, 3));
+        arguments.push(interface_argument(0, network::WITNESS_PLUG, 3));
         let (processor, console) = (processor::for_machine(1), folder.join("console-3.log"));
         Witness {
             chassis: Chassis::new(processor, kernel.clone(), arguments, folder.clone(), console, tracer.clone()),
@@ -164,7 +164,7 @@ pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
     let outlets = machines.each_ref().map(|machine| Arc::new(Outlet::new(Arc::clone(machine))));
     let switch = |name: &str, address: &str, machine: Machine, chassis: Arc<dyn bmc::Chassis>| {
         let own = folder.join(format!("{name}-{}", machine.index() + 1));
-        Bmc::start_with_password(&own, address, bmc::PORT, chassis, DARK, &keys.bmc_password(address)?)
+        Bmc::start_with_password(&own, address, bmc::PORT, chassis, RESET_OFF_TIME, &keys.bmc_password(address)?)
     };
     let bmc = |machine: Machine| switch("bmc", &network.bmc(machine), machine, machines[machine.index()].clone());
     let strip = |machine: Machine| switch("strip", &network.strip(machine), machine, outlets[machine.index()].clone());
@@ -210,8 +210,12 @@ fn kernel_arguments(spec: &MachineSpec, machine: Machine, disks: &Disks, seed: &
     let mut arguments =
         common_arguments(&format!("node{number}"), MEMORY_MIB + spec.guests_mib, &disks.root(), seed, packages);
     arguments.push(format!("ubdbc{}={}", if spec.discards { "" } else { "t" }, disks.data()));
-    arguments
-        .extend(Bridge::ALL.into_iter().enumerate().map(|(index, bridge)| card(index, &bridge.plug(machine), number)));
+    arguments.extend(
+        Bridge::ALL
+            .into_iter()
+            .enumerate()
+            .map(|(index, bridge)| interface_argument(index, &bridge.plug(machine), number)),
+    );
     arguments
 }
 
@@ -237,7 +241,7 @@ fn common_arguments(id: &str, memory_mib: u64, root: &str, seed: &File, packages
 
 /// The kernel argument for a network interface. The MAC address is the same after each start, because the other
 /// machines cache it.
-fn card(index: usize, plug: &str, machine: usize) -> String {
+fn interface_argument(index: usize, plug: &str, machine: usize) -> String {
     format!("vec{index}:transport=raw,ifname={plug},depth=64,gro=1,mac=02:68:61:70:{index:02x}:{machine:02x}")
 }
 
@@ -310,7 +314,7 @@ impl Lab for Uml {
 
     fn power_off(&mut self, machine: Machine) -> Result<()> {
         self.machines[machine.index()].power_off()?;
-        network::forget(&self.network.address(Bridge::Management, machine))
+        network::flush_neighbour(&self.network.address(Bridge::Management, machine))
     }
 
     fn is_on(&mut self, machine: Machine) -> bool {
@@ -333,12 +337,12 @@ impl Lab for Uml {
         self.bmcs.each_ref().map(|bmc| bmc.access().clone())
     }
 
-    fn strips(&self) -> [answers::Bmc; 2] {
+    fn power_strips(&self) -> [answers::Bmc; 2] {
         self.strips.each_ref().map(|strip| strip.access().clone())
     }
 
-    fn set_strips(&mut self, up: bool) -> Result<()> {
-        self.strips.iter_mut().try_for_each(|strip| strip.set(up))
+    fn set_power_strips(&mut self, up: bool) -> Result<()> {
+        self.strips.iter_mut().try_for_each(|strip| strip.set_powered(up))
     }
 
     fn sbd(&self) -> Option<Sbd> {
@@ -346,7 +350,7 @@ impl Lab for Uml {
     }
 
     fn set_bmc(&mut self, machine: Machine, up: bool) -> Result<()> {
-        self.bmcs[machine.index()].set(up)
+        self.bmcs[machine.index()].set_powered(up)
     }
 
     fn set_broken(&mut self, machine: Machine, broken: bool) {
@@ -354,8 +358,8 @@ impl Lab for Uml {
         self.outlets[machine.index()].set_broken(broken);
     }
 
-    fn switched(&self, machine: Machine) -> Vec<String> {
-        self.bmcs[machine.index()].done()
+    fn power_commands(&self, machine: Machine) -> Vec<String> {
+        self.bmcs[machine.index()].executed_commands()
     }
 
     fn set_link(&mut self, link: Link, up: bool) -> Result<()> {
@@ -375,11 +379,11 @@ impl Lab for Uml {
         }
     }
 
-    fn patience(&self) -> Duration {
+    fn boot_timeout(&self) -> Duration {
         Duration::from_secs(240)
     }
 
-    fn gone(&mut self) -> Result<()> {
+    fn destroy(&mut self) -> Result<()> {
         for bmc in self.bmcs.iter_mut().chain(&mut self.strips) {
             bmc.end()?;
         }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 
-use crate::command::say;
+use crate::command::print_message;
 use crate::run::cancel::Cancel;
 
 /// How often to report that we are still waiting.
@@ -48,7 +48,7 @@ impl<'a> Wait<'a> {
 
     /// Pauses for longer after a slow query: on a slow machine, each query takes processor time from what we are waiting for.
     #[must_use]
-    pub fn gently(self) -> Self {
+    pub fn with_backoff(self) -> Self {
         Self { rest: 4, ..self }
     }
 
@@ -57,7 +57,7 @@ impl<'a> Wait<'a> {
     ///
     /// # Errors
     /// When the time limit is exceeded (the message includes `missing`), or [`Interrupted`] after Ctrl-C.
-    pub fn again(&mut self, missing: &str) -> Result<()> {
+    pub fn pause_or_time_out(&mut self, missing: &str) -> Result<()> {
         if self.cancel.requested() {
             bail!(Interrupted);
         }
@@ -67,7 +67,7 @@ impl<'a> Wait<'a> {
         }
         if self.reported.elapsed() >= REPORT_EVERY {
             self.reported = Instant::now();
-            say(&format!("still waiting for {} after {seconds} s: {missing}", self.what));
+            print_message(&format!("still waiting for {} after {seconds} s: {missing}", self.what));
         }
         std::thread::sleep((self.rest * self.query_began.elapsed()).min(LONGEST_PAUSE).max(self.every));
         self.query_began = Instant::now();
@@ -84,11 +84,11 @@ mod tests {
         let cancel = Cancel::default();
         let moment = Duration::from_millis(20);
         let mut wait = Wait::new(&cancel, "the pair", moment, moment);
-        wait.again("node1 is off").unwrap();
-        let late = wait.again("node1 is off").unwrap_err().to_string();
+        wait.pause_or_time_out("node1 is off").unwrap();
+        let late = wait.pause_or_time_out("node1 is off").unwrap_err().to_string();
         assert!(late.contains("gave up waiting for the pair after 0 s: node1 is off"), "{late}");
         cancel.request();
         let mut wait = Wait::new(&cancel, "the pair", Duration::from_secs(60), moment);
-        assert!(wait.again("").unwrap_err().is::<Interrupted>());
+        assert!(wait.pause_or_time_out("").unwrap_err().is::<Interrupted>());
     }
 }

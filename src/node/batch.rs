@@ -12,13 +12,13 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use super::together::Together;
-use super::{Cmd, Effect, Lost, Output, Transport, quote};
+use super::together::MergedReads;
+use super::{Cmd, Effect, Output, Transport, TransportError, quote};
 
 /// The longest timeout of a batch, however many reads it has.
-const LONGEST: Duration = Duration::from_secs(300);
+const MAX_TIMEOUT: Duration = Duration::from_secs(300);
 
-const LATE: i32 = Output::LATE;
+const LATE: i32 = Output::TIMED_OUT;
 
 /// Prefers a directory in memory: a read should not write to a disk. When the time is up, `timeout`
 /// ends the read that is running; the trap keeps the script alive to return the outputs so far.
@@ -52,7 +52,7 @@ alias corosync-cmapctl='_ask corosync-cmapctl'
 "#;
 
 /// The programs whose output the batch caches with `_ask`.
-const ASKED_ONCE: [&str; 2] = ["cibadmin", "pidof"];
+const CACHED_PROGRAMS: [&str; 2] = ["cibadmin", "pidof"];
 
 const TAIL: &str = r#"cd "$_dir" || exit 99
 printf '%s\n' "$_codes"
@@ -67,23 +67,23 @@ exec rm -rf "$_dir"
 /// implement in another way.
 ///
 /// # Errors
-/// [`Lost::Refused`] if a command is not marked as a read; otherwise as [`Transport::exec`].
-pub fn exec(t: &(impl Transport + ?Sized), reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+/// [`TransportError::Refused`] if a command is not marked as a read; otherwise as [`Transport::exec`].
+pub fn exec(t: &(impl Transport + ?Sized), reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
     only_reads(reads)?;
     reads.iter().try_for_each(Cmd::is_runnable)?;
-    let together = Together::new(reads);
+    let together = MergedReads::new(reads);
     let outputs = run(t, &together.asked)?;
-    let apart = together.apart(reads, &outputs);
+    let apart = together.split_outputs(reads, &outputs);
     reads.iter().zip(apart).map(|(read, output)| output.map_or_else(|| t.exec(read), Ok)).collect()
 }
 
-fn run(t: &(impl Transport + ?Sized), reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+fn run(t: &(impl Transport + ?Sized), reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
     match reads {
         [] => return Ok(Vec::new()),
         [one] => return Ok(vec![t.exec(one)?]),
         _ => {}
     }
-    let limit = reads.iter().map(|cmd| cmd.timeout).sum::<Duration>().min(LONGEST);
+    let limit = reads.iter().map(|cmd| cmd.timeout).sum::<Duration>().min(MAX_TIMEOUT);
     let batch = Cmd::read(["sh", "-s"]).stdin(script(reads)).secret(reads.iter().any(|cmd| cmd.secret)).timeout(limit);
     let output = t.exec(&batch)?;
     let late = output.code == LATE || output.code == 137;
@@ -101,10 +101,10 @@ fn run(t: &(impl Transport + ?Sized), reads: &[Cmd]) -> Result<Vec<Output>, Lost
 /// Refuses a list that contains a write.
 ///
 /// # Errors
-/// [`Lost::Refused`], with the command.
-pub fn only_reads(reads: &[Cmd]) -> Result<(), Lost> {
+/// [`TransportError::Refused`], with the command.
+pub fn only_reads(reads: &[Cmd]) -> Result<(), TransportError> {
     match reads.iter().find(|cmd| cmd.effect != Effect::Read) {
-        Some(write) => Err(Lost::Refused(write.shown())),
+        Some(write) => Err(TransportError::Refused(write.shown())),
         None => Ok(()),
     }
 }
@@ -150,7 +150,7 @@ fn subshell(cmd: &Cmd) -> String {
         {
             format!("set -- {}; eval {}", quote::line(args.get(1..).unwrap_or_default()), quote::word(script))
         }
-        argv if argv.first().is_some_and(|program| ASKED_ONCE.contains(&program.as_str())) => quote::line(argv),
+        argv if argv.first().is_some_and(|program| CACHED_PROGRAMS.contains(&program.as_str())) => quote::line(argv),
         argv => format!("exec {}", quote::line(argv)),
     }
 }
@@ -223,7 +223,7 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use super::*;
-    use crate::node::scripted::says;
+    use crate::node::scripted::succeeds;
 
     /// Runs each command in its own shell, and counts the round trips.
     struct Shell {
@@ -235,7 +235,7 @@ mod tests {
     }
 
     impl Transport for Shell {
-        fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+        fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
             self.trips.fetch_add(1, Ordering::SeqCst);
             *self.last.lock().unwrap() = Some(cmd.clone());
             let mut argv = vec!["timeout".to_owned(), "-k".into(), "10".into()];
@@ -347,8 +347,8 @@ mod tests {
         let shell = &shells()[0];
         assert_eq!(exec(shell, &[]), Ok(Vec::new()));
         let write = Cmd::write(["touch", "/x"]);
-        assert_eq!(exec(shell, &[Cmd::read(["true"]), write]), Err(Lost::Refused("touch /x".to_owned())));
-        assert!(matches!(exec(shell, &[Cmd::read(["a\0"]), Cmd::read(["b"])]), Err(Lost::Refused(_))));
+        assert_eq!(exec(shell, &[Cmd::read(["true"]), write]), Err(TransportError::Refused("touch /x".to_owned())));
+        assert!(matches!(exec(shell, &[Cmd::read(["a\0"]), Cmd::read(["b"])]), Err(TransportError::Refused(_))));
         assert_eq!(shell.trips.load(Ordering::SeqCst), 0);
     }
 
@@ -361,7 +361,7 @@ mod tests {
         assert_eq!((batch.timeout, batch.secret), (Duration::from_secs(80), true));
         let many: Vec<Cmd> = (0..9).map(|_| Cmd::read(["true"])).collect();
         exec(shell, &many).unwrap();
-        assert_eq!(shell.last.lock().unwrap().as_ref().unwrap().timeout, LONGEST);
+        assert_eq!(shell.last.lock().unwrap().as_ref().unwrap().timeout, MAX_TIMEOUT);
     }
 
     #[test]
@@ -391,7 +391,7 @@ mod tests {
     #[test]
     fn without_a_place_for_files_they_run_one_by_one() {
         let node = crate::node::scripted::Scripted::new(|cmd| {
-            Ok(if cmd.argv[0] == "sh" { Output { code: 99, ..Output::default() } } else { says(cmd.shown()) })
+            Ok(if cmd.argv[0] == "sh" { Output { code: 99, ..Output::default() } } else { succeeds(cmd.shown()) })
         });
         let outs = exec(&node, &[Cmd::read(["a"]), Cmd::read(["b"])]).unwrap();
         assert_eq!((outs[0].line(), outs[1].line(), node.trips()), ("a".into(), "b".into(), 3));

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use super::{Cmd, Connect, Line, Lost, Output, Transport};
+use super::{Cmd, Connect, Line, Output, Transport, TransportError};
 
 /// Connects to whichever of a node's two addresses accepts the login. The host key distinguishes the node from any
 /// other machine at those addresses.
@@ -26,9 +26,10 @@ impl Fallback {
 
     /// If neither address answers, returns the first address's error, because the second may belong to another machine
     /// by now.
-    fn with<T>(&self, mut work: impl FnMut(&dyn Transport) -> Result<T, Lost>) -> Result<T, Lost> {
+    fn with<T>(&self, mut work: impl FnMut(&dyn Transport) -> Result<T, TransportError>) -> Result<T, TransportError> {
         // After these errors nothing has been sent.
-        let is_absent = |lost: &Lost| matches!(lost, Lost::Unreachable(_) | Lost::HostKey(_));
+        let is_absent =
+            |lost: &TransportError| matches!(lost, TransportError::Unreachable(_) | TransportError::HostKey(_));
         let open = self.open().clone();
         match open.map(|transport| work(&*transport)) {
             Some(Err(lost)) if is_absent(&lost) => *self.open() = None,
@@ -51,11 +52,11 @@ impl Fallback {
 }
 
 impl Transport for Fallback {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         self.with(|transport| transport.exec(cmd))
     }
 
-    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), Lost> {
+    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), TransportError> {
         self.with(|transport| transport.follow(cmd, silence, line))
     }
 
@@ -75,11 +76,11 @@ impl Transport for Fallback {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::scripted::{Scripted, says};
+    use crate::node::scripted::{Scripted, succeeds};
 
     #[test]
     fn a_slow_clock_counts_while_neither_address_answers() {
-        let way = || -> Connect { Box::new(|| Err(Lost::Unreachable("no route".to_owned()))) };
+        let way = || -> Connect { Box::new(|| Err(TransportError::Unreachable("no route".to_owned()))) };
         let node = Fallback::new(way(), way(), 0.25);
         assert!(node.exec(&Cmd::write(["x"])).is_err() && !node.is_connected());
         assert!((node.clock_rate() - 0.25).abs() < f64::EPSILON);
@@ -90,17 +91,18 @@ mod tests {
         let state = Arc::new(Mutex::new([Ok(()), Ok(())]));
         let way = |n: usize| -> Connect {
             let state = Arc::clone(&state);
-            let node = Scripted::new(move |_| state.lock().unwrap()[n].clone().map(|()| says(["new", "old"][n])));
+            let node = Scripted::new(move |_| state.lock().unwrap()[n].clone().map(|()| succeeds(["new", "old"][n])));
             let node: Arc<dyn Transport> = Arc::new(node);
             Box::new(move || Ok(Arc::clone(&node)))
         };
         let node = Fallback::new(way(0), way(1), 1.0);
-        let with = |now: [Result<(), Lost>; 2]| {
+        let with = |now: [Result<(), TransportError>; 2]| {
             *state.lock().unwrap() = now;
             node.exec(&Cmd::write(["x"])).map(|output| output.line())
         };
-        let (gone, stranger) = (Lost::Unreachable("no route".to_owned()), Lost::HostKey("changed".to_owned()));
-        let dropped = Lost::Dropped("closed".to_owned());
+        let (gone, stranger) =
+            (TransportError::Unreachable("no route".to_owned()), TransportError::HostKey("changed".to_owned()));
+        let dropped = TransportError::Dropped("closed".to_owned());
         assert_eq!(with([Err(stranger.clone()), Ok(())]).unwrap(), "old");
         assert_eq!(with([Ok(()), Err(gone.clone())]).unwrap(), "new");
         assert_eq!(with([Err(dropped.clone()), Ok(())]), Err(dropped));

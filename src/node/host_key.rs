@@ -13,7 +13,7 @@ use ssh_key::{HashAlg, PublicKey};
 
 use super::local::run;
 use super::target::Target;
-use super::{Lost, Output};
+use super::{Output, TransportError};
 
 /// Timeout of programs that only read files.
 const SHORT: Duration = Duration::from_secs(10);
@@ -128,7 +128,7 @@ pub fn known(file: &Path, name: &str) -> Vec<HostKey> {
 }
 
 /// Copies the target's keys from the user's own files into the run's list, and returns all keys that the list then has.
-fn fill(target: &Target, route: &Route) -> Result<Vec<HostKey>, Lost> {
+fn copy_user_keys(target: &Target, route: &Route) -> Result<Vec<HostKey>, TransportError> {
     let mut have = known(&target.known_hosts, &route.name);
     for key in route.files.iter().filter(|file| **file != target.known_hosts).flat_map(|file| known(file, &route.name))
     {
@@ -143,12 +143,13 @@ fn fill(target: &Target, route: &Route) -> Result<Vec<HostKey>, Lost> {
 /// The keys that a host presents, the best one first. They prove nothing yet: any machine could answer at that address.
 ///
 /// # Errors
-/// [`Lost::Unreachable`] when no SSH server answers.
-pub fn scan(host: &str, port: u16, limit: Duration) -> Result<Vec<HostKey>, Lost> {
+/// [`TransportError::Unreachable`] when no SSH server answers.
+pub fn scan(host: &str, port: u16, limit: Duration) -> Result<Vec<HostKey>, TransportError> {
     let secs = limit.as_secs().max(1).to_string();
     let port_text = port.to_string();
     let argv = ["ssh-keyscan", "-T", &secs, "-p", &port_text, "-t", "ed25519,ecdsa,rsa", "--", host];
-    let out = run(&argv, b"", limit * 3 + SHORT).map_err(|e| Lost::Unreachable(format!("ssh-keyscan: {e}")))?;
+    let out =
+        run(&argv, b"", limit * 3 + SHORT).map_err(|e| TransportError::Unreachable(format!("ssh-keyscan: {e}")))?;
     let out = out.unwrap_or_default();
     let text = out.text();
     let mut keys: Vec<HostKey> = text.lines().filter(|l| !l.starts_with('#')).filter_map(HostKey::parse).collect();
@@ -159,13 +160,13 @@ pub fn scan(host: &str, port: u16, limit: Duration) -> Result<Vec<HostKey>, Lost
         let said = said.unwrap_or("no answer");
         // OpenSSH since 9.8 (sshd_config(5), PerSourcePenalties). Each scan of its keys is such a connection.
         if ["closed by remote host", "reset by peer"].iter().any(|end| said.to_lowercase().contains(end)) {
-            return Err(Lost::Unreachable(format!(
+            return Err(TransportError::Unreachable(format!(
                 "the SSH server at {} closes the connection immediately; it may block this machine for a while after several \
                  connections without a login: try again in a minute",
                 listed_name(host, port)
             )));
         }
-        return Err(Lost::Unreachable(format!("no SSH server at {}: {said}", listed_name(host, port))));
+        return Err(TransportError::Unreachable(format!("no SSH server at {}: {said}", listed_name(host, port))));
     }
     Ok(keys)
 }
@@ -179,8 +180,8 @@ pub fn fingerprint(public: &str) -> Option<String> {
 /// Adds a key to a list of known hosts.
 ///
 /// # Errors
-/// [`Lost::HostKey`] when the list cannot be written.
-pub fn accept(file: &Path, key: &HostKey) -> Result<(), Lost> {
+/// [`TransportError::HostKey`] when the list cannot be written.
+pub fn accept(file: &Path, key: &HostKey) -> Result<(), TransportError> {
     let write = || {
         if let Some(dir) = file.parent() {
             fs::create_dir_all(dir)?;
@@ -190,18 +191,18 @@ pub fn accept(file: &Path, key: &HostKey) -> Result<(), Lost> {
         // A single write, because both nodes may be added at the same time.
         OpenOptions::new().append(true).create(true).mode(0o600).open(file)?.write_all(line.as_bytes())
     };
-    write().map_err(|e| Lost::HostKey(format!("{} cannot be written: {e}", file.display())))
+    write().map_err(|e| TransportError::HostKey(format!("{} cannot be written: {e}", file.display())))
 }
 
 /// Appends the keys in the known_hosts file `from` that `into` lacks.
-pub fn merge(from: &Path, into: &Path) -> Result<(), Lost> {
+pub fn merge(from: &Path, into: &Path) -> Result<(), TransportError> {
     let [new, old] = [from, into].map(|file| fs::read_to_string(file).unwrap_or_default());
     let lacking = new.lines().filter(|line| !old.lines().any(|there| there == *line));
     lacking.filter_map(HostKey::parse).try_for_each(|key| accept(into, &key))
 }
 
 /// Adds the target's keys as known to a trusted machine. `found` is the output of `ssh-keygen -F` on that machine.
-pub fn vouch(target: &Target, found: &str) -> Result<(), Lost> {
+pub fn add_trusted_keys(target: &Target, found: &str) -> Result<(), TransportError> {
     let (route, have) = (Route::to(target), fs::read_to_string(&target.known_hosts).unwrap_or_default());
     let is_new = |line: &&str| {
         let key = line.split_once(' ').map_or("", |(_, key)| key);
@@ -215,15 +216,15 @@ pub fn vouch(target: &Target, found: &str) -> Result<(), Lost> {
 }
 
 /// A target for the same machine at another address, where the machine must present one of the same keys.
-pub fn at_address(target: &Target, address: &str) -> Result<Target, Lost> {
+pub fn at_address(target: &Target, address: &str) -> Result<Target, TransportError> {
     let route = Route::to(target);
     let other = Target { host: address.to_owned(), port: Some(route.port), ..target.clone() };
-    let keys = fill(target, &route)?;
+    let keys = copy_user_keys(target, &route)?;
     let is_revoked = |key: &HostKey| {
         keys.iter().any(|it| it.fingerprint == key.fingerprint && it.marker.as_deref() == Some("@revoked"))
     };
     let lines: Vec<&str> = keys.iter().filter(|key| !is_revoked(key)).map(|key| key.line.as_str()).collect();
-    vouch(&other, &lines.join("\n"))?;
+    add_trusted_keys(&other, &lines.join("\n"))?;
     Ok(other)
 }
 
@@ -232,12 +233,12 @@ pub fn at_address(target: &Target, address: &str) -> Result<Target, Lost> {
 /// If the key is known, there is nothing to do: ssh itself compares it. If not, the key with the fingerprint `expected` is added.
 ///
 /// # Errors
-/// [`Lost::HostKey`], with fingerprints and what to do, when the key is unknown or differs from the known one;
-/// [`Lost::Unreachable`] when the host does not answer.
-pub fn settle(target: &Target, expected: Option<&str>) -> Result<(), Lost> {
+/// [`TransportError::HostKey`], with fingerprints and what to do, when the key is unknown or differs from the known one;
+/// [`TransportError::Unreachable`] when the host does not answer.
+pub fn ensure_known(target: &Target, expected: Option<&str>) -> Result<(), TransportError> {
     let route = Route::to(target);
-    let have = fill(target, &route)?;
-    let expected = expected.map(normal);
+    let have = copy_user_keys(target, &route)?;
+    let expected = expected.map(normalize_fingerprint);
     let trusted = |key: &&HostKey| key.marker.as_deref() != Some("@revoked");
     match &expected {
         None if have.iter().any(|key| trusted(&key)) => return Ok(()),
@@ -247,12 +248,12 @@ pub fn settle(target: &Target, expected: Option<&str>) -> Result<(), Lost> {
         _ => {}
     }
     if route.proxied {
-        return Err(Lost::HostKey(behind_proxy(target, &route)));
+        return Err(TransportError::HostKey(behind_proxy(target, &route)));
     }
     let shown = scan(&route.address, route.port, target.connect_timeout)?;
-    let Some(expected) = expected else { return Err(Lost::HostKey(unknown(&route, &shown))) };
+    let Some(expected) = expected else { return Err(TransportError::HostKey(unknown(&route, &shown))) };
     let Some(key) = shown.iter().find(|key| key.fingerprint == expected) else {
-        return Err(Lost::HostKey(format!(
+        return Err(TransportError::HostKey(format!(
             "{} presents {}, but the answers file has {expected}. {}",
             route.name,
             list(&shown),
@@ -261,14 +262,14 @@ pub fn settle(target: &Target, expected: Option<&str>) -> Result<(), Lost> {
     };
     let old: Vec<HostKey> = have.into_iter().filter(|old| old.kind == key.kind).collect();
     if !old.is_empty() {
-        return Err(Lost::HostKey(changed(target, &route, &list(std::slice::from_ref(key)), &old)));
+        return Err(TransportError::HostKey(changed(target, &route, &list(std::slice::from_ref(key)), &old)));
     }
     accept(&target.known_hosts, &route.named(key.clone()))
 }
 
 /// Whether a target's host key is known before the first connection.
 #[derive(Debug)]
-pub enum Meeting {
+pub enum KeyStatus {
     /// The key is known; ssh itself verifies it.
     Known,
     /// The host presents these unknown keys, best first. They can be passed to [`accept`].
@@ -278,17 +279,17 @@ pub enum Meeting {
 /// Whether the target's key is already known. Keys from the user's own files are copied into the run's list.
 ///
 /// # Errors
-/// [`Lost::Unreachable`] when the host does not answer; [`Lost::HostKey`] when its key can't be scanned.
-pub fn meet(target: &Target) -> Result<Meeting, Lost> {
+/// [`TransportError::Unreachable`] when the host does not answer; [`TransportError::HostKey`] when its key can't be scanned.
+pub fn key_status(target: &Target) -> Result<KeyStatus, TransportError> {
     let route = Route::to(target);
-    if fill(target, &route)?.iter().any(|key| key.marker.as_deref() != Some("@revoked")) {
-        return Ok(Meeting::Known);
+    if copy_user_keys(target, &route)?.iter().any(|key| key.marker.as_deref() != Some("@revoked")) {
+        return Ok(KeyStatus::Known);
     }
     if route.proxied {
-        return Err(Lost::HostKey(behind_proxy(target, &route)));
+        return Err(TransportError::HostKey(behind_proxy(target, &route)));
     }
     let shown = scan(&route.address, route.port, target.connect_timeout)?;
-    Ok(Meeting::Unknown(shown.into_iter().map(|key| route.named(key)).collect()))
+    Ok(KeyStatus::Unknown(shown.into_iter().map(|key| route.named(key)).collect()))
 }
 
 /// The keys that a target currently presents, best first, regardless of what is known. They can be passed to
@@ -296,10 +297,10 @@ pub fn meet(target: &Target) -> Result<Meeting, Lost> {
 ///
 /// # Errors
 /// As [`meet`].
-pub fn presented(target: &Target) -> Result<Vec<HostKey>, Lost> {
+pub fn presented(target: &Target) -> Result<Vec<HostKey>, TransportError> {
     let route = Route::to(target);
     if route.proxied {
-        return Err(Lost::HostKey(behind_proxy(target, &route)));
+        return Err(TransportError::HostKey(behind_proxy(target, &route)));
     }
     Ok(scan(&route.address, route.port, target.connect_timeout)?.into_iter().map(|key| route.named(key)).collect())
 }
@@ -309,7 +310,7 @@ pub fn presented(target: &Target) -> Result<Vec<HostKey>, Lost> {
 ///
 /// # Errors
 /// As [`accept`].
-pub fn replace(target: &Target, key: &HostKey) -> Result<Vec<PathBuf>, Lost> {
+pub fn replace(target: &Target, key: &HostKey) -> Result<Vec<PathBuf>, TransportError> {
     let route = Route::to(target);
     // Removal fails only if there is no list yet.
     let list = target.known_hosts.as_os_str();
@@ -382,7 +383,7 @@ fn list(keys: &[HostKey]) -> String {
 }
 
 /// Users copy fingerprints with or without the prefix.
-fn normal(fingerprint: &str) -> String {
+fn normalize_fingerprint(fingerprint: &str) -> String {
     let bare = fingerprint.trim().trim_end_matches('=');
     format!("SHA256:{}", bare.strip_prefix("SHA256:").unwrap_or(bare))
 }
@@ -411,8 +412,8 @@ mod tests {
     fn names_and_fingerprints() {
         assert_eq!(listed_name("n", 22), "n");
         assert_eq!(listed_name("n", 2222), "[n]:2222");
-        assert_eq!(normal(" abc= "), "SHA256:abc");
-        assert_eq!(normal("SHA256:abc"), "SHA256:abc");
+        assert_eq!(normalize_fingerprint(" abc= "), "SHA256:abc");
+        assert_eq!(normalize_fingerprint("SHA256:abc"), "SHA256:abc");
         assert_eq!(fingerprint("ssh-ed25519 nonsense"), None);
         let found = fingerprint(KEY).unwrap();
         assert_eq!((found.len(), &found[..7]), (50, "SHA256:"));

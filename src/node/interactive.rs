@@ -27,7 +27,7 @@ pub fn relay(target: Option<&Target>, argv: &[String], socket: OwnedFd) -> Resul
 
 /// Runs a program on this machine so that Ctrl-C also stops the program, in which case the exit code is
 /// [`INTERRUPTED`].
-pub fn here(program: &str, args: &[String]) -> io::Result<Output> {
+pub fn run_local(program: &str, args: &[String]) -> io::Result<Output> {
     let output = Command::new(program).args(args).env("LC_ALL", "C").output()?;
     Ok(Output {
         code: output.status.code().unwrap_or(INTERRUPTED.into()),

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use rustix::fs::{MemfdFlags, OFlags, fcntl_setfl, memfd_create};
 
 use super::wrap::Wrapped;
-use super::{Cmd, Lost, Output, Transport};
+use super::{Cmd, Output, Transport, TransportError};
 
 /// How long we keep waiting after the command's own timeout before we give up.
 pub(super) const GRACE: Duration = Duration::from_secs(30);
@@ -34,13 +34,13 @@ impl Local {
 }
 
 impl Transport for Local {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         let wrapped = Wrapped::new(cmd, self.sudo)?;
         let start = Instant::now();
         let raw = run(wrapped.argv(), &cmd.stdin, cmd.timeout + GRACE)
-            .map_err(|e| Lost::Unreachable(format!("sh can't be started: {e}")))?
+            .map_err(|e| TransportError::Unreachable(format!("sh can't be started: {e}")))?
             .ok_or_else(|| {
-                Lost::Dropped(format!("the command did not end within {} s", (cmd.timeout + GRACE).as_secs()))
+                TransportError::Dropped(format!("the command did not end within {} s", (cmd.timeout + GRACE).as_secs()))
             })?;
         let (mut out, mut err) = (wrapped.stream(), wrapped.stream());
         out.push(&raw.stdout);
@@ -59,7 +59,7 @@ pub(super) fn run<S: Into<OsString> + Clone>(words: &[S], stdin: &[u8], limit: D
     let [program, args @ ..] = words else {
         return Err(io::Error::from(io::ErrorKind::InvalidInput));
     };
-    let (mut stdout, mut stderr) = (nameless()?, nameless()?);
+    let (mut stdout, mut stderr) = (anonymous_file()?, anonymous_file()?);
     let program: OsString = program.clone().into();
     let mut run = duct::cmd(program, args.iter().cloned())
         .stdout_file(stdout.try_clone()?)
@@ -86,7 +86,7 @@ pub(super) fn run<S: Into<OsString> + Clone>(words: &[S], stdin: &[u8], limit: D
 
 /// An anonymous file. It is in memory, or a node with a full disk would see no output at all. It is opened for
 /// appending, so that a program that reopens `/dev/stderr` leaves no hole in the file.
-pub(super) fn nameless() -> io::Result<std::fs::File> {
+pub(super) fn anonymous_file() -> io::Result<std::fs::File> {
     let file = memfd_create("output", MemfdFlags::CLOEXEC)?;
     fcntl_setfl(&file, OFlags::APPEND)?;
     Ok(file.into())

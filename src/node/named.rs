@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::ops::Index;
 
-use super::{Cmd, Lost, Node, Output};
+use super::{Cmd, Node, Output, TransportError};
 
 /// Reads for one round trip, each with its name.
 pub type Reads = Vec<(&'static str, Cmd)>;
 
-/// The outputs of [`Reads`]. Indexing by the name of a read that was not made gives [`Output::NOT_ASKED`].
+/// The outputs of [`Reads`]. Indexing by the name of a read that was not made gives [`Output::NOT_RUN`].
 #[derive(Debug, Clone, Default)]
 pub struct Outputs(BTreeMap<&'static str, Output>);
 
@@ -23,7 +23,7 @@ impl Index<&str> for Outputs {
     type Output = Output;
 
     fn index(&self, name: &str) -> &Output {
-        self.get(name).unwrap_or(Output::NOT_ASKED)
+        self.get(name).unwrap_or(Output::NOT_RUN)
     }
 }
 
@@ -35,17 +35,17 @@ impl FromIterator<(&'static str, Output)> for Outputs {
 
 impl Output {
     /// Placeholder for the output of a read that was not run.
-    pub const NOT_ASKED: &'static Output = &Output { code: -1, stdout: Vec::new(), stderr: Vec::new() };
+    pub const NOT_RUN: &'static Output = &Output { code: -1, stdout: Vec::new(), stderr: Vec::new() };
 
-    /// The first `N` outputs, for a pattern that names them. Those that are missing are [`Output::NOT_ASKED`].
+    /// The first `N` outputs, for a pattern that names them. Those that are missing are [`Output::NOT_RUN`].
     pub fn leading<const N: usize>(outputs: &[Output]) -> [&Output; N] {
-        std::array::from_fn(|read| outputs.get(read).unwrap_or(Output::NOT_ASKED))
+        std::array::from_fn(|read| outputs.get(read).unwrap_or(Output::NOT_RUN))
     }
 }
 
 impl Node {
     /// Runs these reads in one round trip.
-    pub fn read_named(&self, reads: Reads) -> Result<Outputs, Lost> {
+    pub fn read_named(&self, reads: Reads) -> Result<Outputs, TransportError> {
         let (names, commands): (Vec<_>, Vec<_>) = reads.into_iter().unzip();
         Ok(names.into_iter().zip(self.read_all(&commands)?).collect())
     }

@@ -16,7 +16,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::Output;
-use super::local::{code, nameless};
+use super::local::{anonymous_file, code};
 
 /// A program that has not been started yet.
 #[derive(Debug)]
@@ -118,7 +118,7 @@ impl Process {
     pub fn output_with(mut self, input: &[u8]) -> Output {
         // Use files rather than pipes, which a daemon started by the program would hold open.
         let mut run = || {
-            let (mut stdin, mut stdout, mut stderr) = (nameless()?, nameless()?, nameless()?);
+            let (mut stdin, mut stdout, mut stderr) = (anonymous_file()?, anonymous_file()?, anonymous_file()?);
             stdin.write_all(input)?;
             stdin.rewind()?;
             let status = self.0.stdin(stdin).stdout(stdout.try_clone()?).stderr(stderr.try_clone()?).status()?;
@@ -135,7 +135,7 @@ impl Process {
     pub fn start(self) -> io::Result<Running> {
         // Use a file rather than a pipe, so that a program that outlives this process can still write errors and clean
         // up.
-        let file = nameless()?;
+        let file = anonymous_file()?;
         // SIGINT is the one signal at which every release of restic removes its lock.
         self.spawn(file.try_clone()?.into(), Errors::All(file), Signal::INT)
     }

@@ -3,9 +3,9 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::{Cmd, Lost, Output, Transport, batch};
+use super::{Cmd, Output, Transport, TransportError, batch};
 
-type Answer = dyn Fn(&Cmd) -> Result<Output, Lost> + Send + Sync;
+type Answer = dyn Fn(&Cmd) -> Result<Output, TransportError> + Send + Sync;
 
 /// A transport whose closure answers every command, and which records all commands. All clones are the same node.
 ///
@@ -21,7 +21,7 @@ pub struct Scripted {
 
 impl Scripted {
     /// A node for which this closure answers.
-    pub fn new(answer: impl Fn(&Cmd) -> Result<Output, Lost> + Send + Sync + 'static) -> Self {
+    pub fn new(answer: impl Fn(&Cmd) -> Result<Output, TransportError> + Send + Sync + 'static) -> Self {
         Self { answer: Arc::new(answer), log: Arc::default(), trips: Arc::default(), resets: Arc::default() }
     }
 
@@ -46,19 +46,19 @@ impl Scripted {
     }
 
     // The log is not locked while the closure runs: the closure may read the log, or take long.
-    fn ask(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    fn ask(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         self.log.lock().unwrap_or_else(PoisonError::into_inner).push(cmd.clone());
         (self.answer)(cmd)
     }
 }
 
 impl Transport for Scripted {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         self.trips.fetch_add(1, Ordering::SeqCst);
         self.ask(cmd)
     }
 
-    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
         batch::only_reads(reads)?;
         if !reads.is_empty() {
             self.trips.fetch_add(1, Ordering::SeqCst);
@@ -72,7 +72,7 @@ impl Transport for Scripted {
 }
 
 /// An output with exit code 0 and the given standard output.
-pub fn says(stdout: impl Into<Vec<u8>>) -> Output {
+pub fn succeeds(stdout: impl Into<Vec<u8>>) -> Output {
     Output { code: 0, stdout: stdout.into(), stderr: Vec::new() }
 }
 
@@ -96,7 +96,7 @@ mod tests {
             let mut loaded = loaded.lock().unwrap();
             match cmd.argv[0].as_str() {
                 "modprobe" => *loaded = true,
-                "lsmod" if *loaded => return Ok(says("drbd\n")),
+                "lsmod" if *loaded => return Ok(succeeds("drbd\n")),
                 "lsmod" => {}
                 _ => return Ok(fails(127, "not found")),
             }
@@ -110,7 +110,7 @@ mod tests {
 
     #[test]
     fn a_batch_is_one_trip_and_every_read_is_seen() {
-        let scripted = Scripted::new(|cmd| Ok(says(cmd.shown())));
+        let scripted = Scripted::new(|cmd| Ok(succeeds(cmd.shown())));
         let node = Node { name: "node1".to_owned(), transport: Arc::new(ReadOnly(scripted.clone())) };
         let reads = [Cmd::read(["a", "b"]), Cmd::read(["c"])];
         let texts: Vec<String> = node.read_all(&reads).unwrap().iter().map(Output::text).collect();
@@ -125,7 +125,7 @@ mod tests {
     fn writes_are_refused_in_a_batch_and_by_a_read_only_node() {
         let scripted = Scripted::new(|_| Ok(Output::default()));
         let write = Cmd::write(["rm", "x"]);
-        let refused = Lost::Refused("rm x".to_owned());
+        let refused = TransportError::Refused("rm x".to_owned());
         assert_eq!(scripted.exec_all(&[Cmd::read(["ls"]), write.clone()]), Err(refused.clone()));
         let node = ReadOnly(scripted.clone());
         assert_eq!(node.exec(&write), Err(refused.clone()));

@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 use super::local::GRACE;
 use super::target::{Target, option_path};
 use super::wrap::{Stream, Wrapped};
-use super::{Cmd, Effect, Line, Lost, Output, Transport, host_key};
+use super::{Cmd, Effect, Line, Output, Transport, TransportError, host_key};
 
 mod follow;
 
@@ -58,7 +58,7 @@ impl Ssh {
     }
 
     /// A session whose master answers. Holds the lock while it connects, so that two threads share one master.
-    fn session(&self, runtime: &Runtime) -> Result<Arc<Session>, Lost> {
+    fn session(&self, runtime: &Runtime) -> Result<Arc<Session>, TransportError> {
         let mut slot = self.session.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(session) = slot.as_ref() {
             // The master exits after an idle time, or when it notices that the connection broke. Because we
@@ -74,7 +74,7 @@ impl Ssh {
         Ok(session)
     }
 
-    fn connect(&self, runtime: &Runtime) -> Result<Session, Lost> {
+    fn connect(&self, runtime: &Runtime) -> Result<Session, TransportError> {
         let target = &self.target;
         prepare(&target.control_dir)?;
         let mut builder = SessionBuilder::default();
@@ -100,7 +100,11 @@ impl Ssh {
         loop {
             let attempt = async { timeout(limit, builder.connect_mux(&target.host)).await };
             let Ok(result) = runtime.block_on(attempt) else {
-                return Err(Lost::Unreachable(format!("no connection to {} after {} s", target.host, limit.as_secs())));
+                return Err(TransportError::Unreachable(format!(
+                    "no connection to {} after {} s",
+                    target.host,
+                    limit.as_secs()
+                )));
             };
             let failure = match result {
                 Ok(session) => return Ok(session),
@@ -117,7 +121,7 @@ impl Ssh {
     }
 
     /// ssh has one exit code for all errors, but its messages have been the same for decades.
-    fn classified(&self, text: &str) -> Lost {
+    fn classified(&self, text: &str) -> TransportError {
         let says = |sentences: &[&str]| sentences.iter().any(|sentence| text.contains(sentence));
         if says(&[
             "Host key verification failed",
@@ -125,13 +129,13 @@ impl Ssh {
             "host key is known for",
             "REVOKED HOST KEY",
         ]) {
-            return Lost::HostKey(host_key::explained(&self.target, text));
+            return TransportError::HostKey(host_key::explained(&self.target, text));
         }
         let last = text.lines().map(str::trim).rfind(|line| !line.is_empty()).unwrap_or("ssh gave no reason");
         if says(&["Permission denied", "Too many authentication failures", "No supported authentication methods"]) {
-            return Lost::Auth(format!("{last}{}", key_hint(&self.target, text)));
+            return TransportError::Auth(format!("{last}{}", key_hint(&self.target, text)));
         }
-        Lost::Unreachable(last.to_owned())
+        TransportError::Unreachable(last.to_owned())
     }
 
     fn forget(&self, session: &Arc<Session>) {
@@ -144,13 +148,16 @@ impl Ssh {
 }
 
 impl Transport for Ssh {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         let paced = (self.target.pace > 1).then(|| cmd.clone().timeout(cmd.timeout * self.target.pace));
         let cmd = paced.as_ref().unwrap_or(cmd);
         let wrapped = Wrapped::new(cmd, self.target.sudo)?;
         let line = wrapped.line();
         if line.len() > LONGEST_LINE {
-            return Err(Lost::Refused(format!("{} bytes of arguments are too many: use standard input", line.len())));
+            return Err(TransportError::Refused(format!(
+                "{} bytes of arguments are too many: use standard input",
+                line.len()
+            )));
         }
         let runtime = runtime()?;
         // The node times the command out by its own clock, and that must happen before the local timeout.
@@ -161,9 +168,9 @@ impl Transport for Ssh {
             let answer = async { timeout(limit, run(&session, &wrapped, &line, &cmd.stdin)).await };
             let Ok(result) = runtime.block_on(answer) else {
                 self.forget(&session);
-                return Err(Lost::Dropped(format!("no answer for {} s", limit.as_secs())));
+                return Err(TransportError::Dropped(format!("no answer for {} s", limit.as_secs())));
             };
-            if matches!(result, Err(Lost::Dropped(_))) {
+            if matches!(result, Err(TransportError::Dropped(_))) {
                 self.forget(&session);
                 // The node may have received the command although we got no answer. After a write the caller has to check;
                 // a read can safely run twice.
@@ -175,12 +182,12 @@ impl Transport for Ssh {
         }
     }
 
-    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), Lost> {
+    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), TransportError> {
         let wrapped = Wrapped::new(cmd, self.target.sudo)?;
         let runtime = runtime()?;
         let session = self.session(runtime)?;
         let result = runtime.block_on(follow::run(&session, &wrapped, silence, line));
-        if matches!(result, Err(Lost::Dropped(_))) {
+        if matches!(result, Err(TransportError::Dropped(_))) {
             self.forget(&session);
         }
         result
@@ -201,7 +208,7 @@ impl Transport for Ssh {
 }
 
 /// One runtime for all nodes, with one worker: our threads wait in `block_on`, and the worker does the rest.
-fn runtime() -> Result<&'static Runtime, Lost> {
+fn runtime() -> Result<&'static Runtime, TransportError> {
     static RUNTIME: OnceLock<Result<Runtime, String>> = OnceLock::new();
     RUNTIME
         .get_or_init(|| {
@@ -209,12 +216,12 @@ fn runtime() -> Result<&'static Runtime, Lost> {
             builder.worker_threads(1).thread_name("ssh").enable_all().build().map_err(|e| e.to_string())
         })
         .as_ref()
-        .map_err(|why| Lost::Unreachable(format!("can't start the runtime for ssh: {why}")))
+        .map_err(|why| TransportError::Unreachable(format!("can't start the runtime for ssh: {why}")))
 }
 
-async fn run(session: &Session, wrapped: &Wrapped, line: &str, stdin: &[u8]) -> Result<Output, Lost> {
+async fn run(session: &Session, wrapped: &Wrapped, line: &str, stdin: &[u8]) -> Result<Output, TransportError> {
     let start = Instant::now();
-    let dropped = |e: openssh::Error| Lost::Dropped(reason(&e));
+    let dropped = |e: openssh::Error| TransportError::Dropped(reason(&e));
     let mut command = session.raw_command(line);
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = loop {
@@ -227,7 +234,7 @@ async fn run(session: &Session, wrapped: &Wrapped, line: &str, stdin: &[u8]) -> 
     };
     let (Some(mut input), Some(out), Some(err)) = (child.stdin().take(), child.stdout().take(), child.stderr().take())
     else {
-        return Err(Lost::Dropped("ssh provided no pipes".to_owned()));
+        return Err(TransportError::Dropped("ssh provided no pipes".to_owned()));
     };
     // All three pipes are served at the same time, so that none can fill up and block.
     let feed = async move {
@@ -244,7 +251,7 @@ async fn run(session: &Session, wrapped: &Wrapped, line: &str, stdin: &[u8]) -> 
     // Gives the master time to close its channel, but a daemon must not keep us waiting here.
     let end = timeout(Duration::from_millis(500), child.wait()).await;
     match (result, end) {
-        (Err(Lost::Dropped(_)), Ok(Err(e))) if session.check().await.is_err() => Err(dropped(e)),
+        (Err(TransportError::Dropped(_)), Ok(Err(e))) if session.check().await.is_err() => Err(dropped(e)),
         (result, _) => result,
     }
 }
@@ -285,11 +292,11 @@ fn reason(error: &openssh::Error) -> String {
 
 fn key_hint(target: &Target, text: &str) -> String {
     let Some(key) = &target.key else { return String::new() };
-    let trouble = text.lines().find(|line| line.contains("Load key") || line.contains("no such identity"));
+    let problem = text.lines().find(|line| line.contains("Load key") || line.contains("no such identity"));
     format!(
         "; the offered key was {}{}",
         key.display(),
-        trouble.map(|line| format!(" ({})", line.trim())).unwrap_or_default()
+        problem.map(|line| format!(" ({})", line.trim())).unwrap_or_default()
     )
 }
 
@@ -304,9 +311,10 @@ pub fn control_dir() -> PathBuf {
 }
 
 /// Creates the directory, or makes sure that only we can access it: a socket in it amounts to a root login.
-fn prepare(dir: &Path) -> Result<(), Lost> {
-    let refuse =
-        |why: String| Lost::Unreachable(format!("the directory for control sockets, {}, {why}", dir.display()));
+fn prepare(dir: &Path) -> Result<(), TransportError> {
+    let refuse = |why: String| {
+        TransportError::Unreachable(format!("the directory for control sockets, {}, {why}", dir.display()))
+    };
     let longest = SOCKET_PATH - SOCKET_TAIL;
     let length = dir.as_os_str().len();
     if length > longest {
@@ -354,10 +362,13 @@ mod tests {
         let ssh = ssh();
         let unknown = "No ED25519 host key is known for node1.test and you have requested strict checking.\r\n\
                        Host key verification failed.\r\n";
-        assert!(matches!(ssh.classified(unknown), Lost::HostKey(_)));
-        assert!(matches!(ssh.classified("@ WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED! @"), Lost::HostKey(_)));
+        assert!(matches!(ssh.classified(unknown), TransportError::HostKey(_)));
+        assert!(matches!(
+            ssh.classified("@ WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED! @"),
+            TransportError::HostKey(_)
+        ));
         let denied = "Load key \"/k/id\": bad permissions\r\nroot@node1.test: Permission denied (publickey).\r\n";
-        let Lost::Auth(why) = ssh.classified(denied) else { panic!() };
+        let TransportError::Auth(why) = ssh.classified(denied) else { panic!() };
         assert!(why.contains("publickey") && why.contains("/k/id") && why.contains("bad permissions"), "{why}");
         for text in [
             "connect to host node1.test port 22: Connection refused",
@@ -365,9 +376,12 @@ mod tests {
             "Could not resolve hostname node1.test: Name or service not known",
             "kex_exchange_identification: Connection closed by remote host",
         ] {
-            assert_eq!(ssh.classified(&format!("Warning: x\r\n{text}\r\n")), Lost::Unreachable(text.to_owned()));
+            assert_eq!(
+                ssh.classified(&format!("Warning: x\r\n{text}\r\n")),
+                TransportError::Unreachable(text.to_owned())
+            );
         }
-        assert!(matches!(ssh.classified(""), Lost::Unreachable(_)));
+        assert!(matches!(ssh.classified(""), TransportError::Unreachable(_)));
     }
 
     #[test]
@@ -379,7 +393,7 @@ mod tests {
         fs::set_permissions(&dir, fs::Permissions::from_mode(0o755)).unwrap();
         prepare(&dir).unwrap();
         assert_eq!(fs::metadata(&dir).unwrap().mode() & 0o777, 0o700);
-        let Err(Lost::Unreachable(why)) = prepare(&base.path().join("x".repeat(70))) else { panic!() };
+        let Err(TransportError::Unreachable(why)) = prepare(&base.path().join("x".repeat(70))) else { panic!() };
         assert!(why.contains("a socket allows 61"), "{why}");
         assert!(prepare(Path::new("relative")).is_err());
         std::os::unix::fs::symlink(&dir, base.path().join("link")).unwrap();

@@ -5,7 +5,7 @@
 use super::{Cmd, Output};
 
 /// Reads, some of which are merged.
-pub(super) struct Together {
+pub(super) struct MergedReads {
     /// The commands to run.
     pub(super) asked: Vec<Cmd>,
     /// For each read: the index of the command in `asked` that answers it, and the index of its operand there.
@@ -22,7 +22,7 @@ enum Kind {
 }
 
 /// Splits a read into its command and its only operand, if it can be merged with others.
-fn shape(cmd: &Cmd) -> Option<(Kind, &[String], &str)> {
+fn mergeable_parts(cmd: &Cmd) -> Option<(Kind, &[String], &str)> {
     let (operand, head) = cmd.argv.split_last()?;
     let words: Vec<&str> = head.iter().map(String::as_str).collect();
     let kind = match words.as_slice() {
@@ -33,7 +33,7 @@ fn shape(cmd: &Cmd) -> Option<(Kind, &[String], &str)> {
     (cmd.stdin.is_empty() && !operand.contains('\n')).then_some((kind, head, operand))
 }
 
-impl Together {
+impl MergedReads {
     /// Merges the reads that can be merged.
     pub(super) fn new(reads: &[Cmd]) -> Self {
         let mut asked: Vec<Cmd> = Vec::new();
@@ -41,7 +41,8 @@ impl Together {
         // For each command in `asked`: the words before its operands, and the number of operands.
         let mut heads: Vec<(&[String], usize)> = Vec::new();
         for read in reads {
-            let same = shape(read).and_then(|(_, head, _)| heads.iter().position(|(known, _)| *known == head));
+            let same =
+                mergeable_parts(read).and_then(|(_, head, _)| heads.iter().position(|(known, _)| *known == head));
             if let (Some(index), Some(operand)) = (same, read.argv.last()) {
                 asked[index].argv.push(operand.clone());
                 places.push((index, heads[index].1));
@@ -49,7 +50,7 @@ impl Together {
                 continue;
             }
             places.push((asked.len(), 0));
-            heads.push((shape(read).map(|(_, head, _)| head).unwrap_or_default(), 1));
+            heads.push((mergeable_parts(read).map(|(_, head, _)| head).unwrap_or_default(), 1));
             asked.push(read.clone());
         }
         for (cmd, (head, count)) in asked.iter_mut().zip(&heads) {
@@ -61,11 +62,11 @@ impl Together {
     }
 
     /// The output of each read; `None` if it can't be separated from the others.
-    pub(super) fn apart(&self, reads: &[Cmd], outputs: &[Output]) -> Vec<Option<Output>> {
+    pub(super) fn split_outputs(&self, reads: &[Cmd], outputs: &[Output]) -> Vec<Option<Output>> {
         let one = |(read, (index, operand)): (&Cmd, &(usize, usize))| {
             let output = outputs.get(*index)?;
             let count = self.places.iter().filter(|(other, _)| other == index).count();
-            match shape(read).filter(|_| count > 1) {
+            match mergeable_parts(read).filter(|_| count > 1) {
                 Some((Kind::Stat, _, path)) if output.code <= 1 => Some(of_file(output, path)),
                 Some((Kind::Show, ..)) if output.ok() => {
                     let text = output.text();
@@ -73,7 +74,7 @@ impl Together {
                     let block = (blocks.len() == count).then(|| format!("{}\n", blocks[*operand]));
                     block.map(|block| Output { stdout: block.into_bytes(), ..output.clone() })
                 }
-                Some((Kind::Show, ..)) if output.code != Output::LATE => None,
+                Some((Kind::Show, ..)) if output.code != Output::TIMED_OUT => None,
                 _ => Some(output.clone()),
             }
         };
@@ -98,7 +99,7 @@ fn of_file(output: &Output, path: &str) -> Output {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::scripted::{fails, says};
+    use crate::node::scripted::{fails, succeeds};
 
     fn stat(path: &str) -> Cmd {
         Cmd::read(["stat", "-c", "%a %F", "--", path])
@@ -111,7 +112,7 @@ mod tests {
     #[test]
     fn reads_that_one_process_can_answer_are_merged() {
         let reads = [stat("/a"), show("a.service"), stat("/b"), Cmd::read(["true"]), show("b.service"), stat("/a b")];
-        let together = Together::new(&reads);
+        let together = MergedReads::new(&reads);
         let asked: Vec<String> = together.asked.iter().map(|cmd| cmd.argv.join(" ")).collect();
         assert_eq!(
             asked,
@@ -122,18 +123,19 @@ mod tests {
             ]
         );
         let missing = "stat: cannot statx '/b': No such file or directory\n";
-        let files = Output { code: 1, stderr: missing.into(), ..says("/a\t644 regular file\n/a b\t755 directory\n") };
-        let units = says("LoadState=loaded\nActiveState=active\n\nLoadState=not-found\nActiveState=inactive\n");
-        let apart = together.apart(&reads, &[files, units, says("")]);
+        let files =
+            Output { code: 1, stderr: missing.into(), ..succeeds("/a\t644 regular file\n/a b\t755 directory\n") };
+        let units = succeeds("LoadState=loaded\nActiveState=active\n\nLoadState=not-found\nActiveState=inactive\n");
+        let apart = together.split_outputs(&reads, &[files, units, succeeds("")]);
         assert_eq!(
             apart.into_iter().map(Option::unwrap_or_default).collect::<Vec<_>>(),
             [
-                says("644 regular file\n"),
-                says("LoadState=loaded\nActiveState=active\n"),
+                succeeds("644 regular file\n"),
+                succeeds("LoadState=loaded\nActiveState=active\n"),
                 fails(1, missing),
-                says(""),
-                says("LoadState=not-found\nActiveState=inactive\n"),
-                says("755 directory\n"),
+                succeeds(""),
+                succeeds("LoadState=not-found\nActiveState=inactive\n"),
+                succeeds("755 directory\n"),
             ]
         );
     }
@@ -141,11 +143,14 @@ mod tests {
     #[test]
     fn a_single_read_is_unchanged_and_an_output_that_cannot_be_split_is_read_again() {
         let reads = [stat("/a"), show("a.service"), show("b.service")];
-        let together = Together::new(&reads);
+        let together = MergedReads::new(&reads);
         assert_eq!(together.asked[0], reads[0]);
-        let apart = together.apart(&reads, &[says("644 regular file\n"), fails(1, "no bus")]);
-        assert_eq!(apart, [Some(says("644 regular file\n")), None, None]);
-        let late = Output { code: Output::LATE, ..Output::default() };
-        assert_eq!(together.apart(&reads, &[says(""), late.clone()])[1..], [Some(late.clone()), Some(late)]);
+        let apart = together.split_outputs(&reads, &[succeeds("644 regular file\n"), fails(1, "no bus")]);
+        assert_eq!(apart, [Some(succeeds("644 regular file\n")), None, None]);
+        let late = Output { code: Output::TIMED_OUT, ..Output::default() };
+        assert_eq!(
+            together.split_outputs(&reads, &[succeeds(""), late.clone()])[1..],
+            [Some(late.clone()), Some(late)]
+        );
     }
 }

@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use super::{Cmd, Effect, Lost, Output, quote};
+use super::{Cmd, Effect, Output, TransportError, quote};
 use crate::random;
 
 /// `printf` is a shell builtin, so the frame costs no fork. Where there is no `timeout` at all (coreutils before 7.0), the words
@@ -25,11 +25,11 @@ const SHELL_CHECK: &str = r#"test '\\' = "\\" && exec sh -c 'echo "not a POSIX s
 const WRONG_SHELL: &str = "not a POSIX shell: ";
 
 /// A busy node may take longer than the 25 seconds after which `systemctl` gives up, although the request is still carried out.
-pub const PATIENCE: &str = "SYSTEMD_BUS_TIMEOUT=300";
+pub const SYSTEMD_BUS_TIMEOUT: &str = "SYSTEMD_BUS_TIMEOUT=300";
 
 /// The process name of the wrapper around a write command. A later run uses this name to find commands of an
 /// interrupted run that are still running on the node (`src/run/record/read.sh`).
-pub const ORDER: &str = "hapair-order";
+pub const WRITE_PROCESS_NAME: &str = "hapair-order";
 
 /// A command in its wrapper.
 #[derive(Debug)]
@@ -43,10 +43,10 @@ impl Wrapped {
     /// Wraps a command; with `sudo`, all of it runs as root.
     ///
     /// # Errors
-    /// [`Lost::Refused`] for a command that cannot run at all.
-    pub fn new(cmd: &Cmd, sudo: bool) -> Result<Self, Lost> {
+    /// [`TransportError::Refused`] for a command that cannot run at all.
+    pub fn new(cmd: &Cmd, sudo: bool) -> Result<Self, TransportError> {
         cmd.is_runnable()?;
-        let nonce = random::hex::<16>().map_err(|error| Lost::Refused(error.to_string()))?;
+        let nonce = random::hex::<16>().map_err(|error| TransportError::Refused(error.to_string()))?;
         Ok(Self::with_nonce(cmd, sudo, nonce))
     }
 
@@ -55,14 +55,14 @@ impl Wrapped {
         if sudo {
             argv.extend(["sudo", "-n"].map(str::to_owned));
         }
-        let name = if cmd.effect == Effect::Write { ORDER } else { "sh" };
+        let name = if cmd.effect == Effect::Write { WRITE_PROCESS_NAME } else { "sh" };
         argv.extend(["sh", "-c", SCRIPT, name, &nonce].map(str::to_owned));
         // A command that ignores SIGTERM is killed ten seconds later. `timeout 0` would mean no limit.
         let seconds = cmd.timeout.as_secs() + u64::from(cmd.timeout.subsec_nanos() > 0);
         argv.extend(["timeout", "-k", "10", &seconds.max(1).to_string()].map(str::to_owned));
         // Programs print English messages, whatever the node's language. `env` also makes sure that
         // a program runs and not a shell builtin.
-        argv.extend(["env", "LC_ALL=C", PATIENCE].map(str::to_owned));
+        argv.extend(["env", "LC_ALL=C", SYSTEMD_BUS_TIMEOUT].map(str::to_owned));
         argv.extend(cmd.argv.iter().cloned());
         Self { nonce, argv, limit: cmd.timeout }
     }
@@ -92,21 +92,21 @@ impl Wrapped {
     /// The result of the command without its frame; `took` is how long it ran.
     ///
     /// # Errors
-    /// [`Lost::Sudo`] when sudo refused or is not installed, [`Lost::Dropped`] when the frame is incomplete.
-    pub(super) fn open(&self, stdout: Stream, stderr: Stream, took: Duration) -> Result<Output, Lost> {
+    /// [`TransportError::Sudo`] when sudo refused or is not installed, [`TransportError::Dropped`] when the frame is incomplete.
+    pub(super) fn open(&self, stdout: Stream, stderr: Stream, took: Duration) -> Result<Output, TransportError> {
         let code = stderr.word().and_then(|word| word.parse().ok());
         let (Some(mut code), true) = (code, stdout.word().is_some()) else {
             return Err(missing(&stderr.bytes));
         };
         // The command ignored SIGTERM and was killed, and `timeout` died with it.
         if code == 137 && took >= self.limit {
-            code = Output::LATE;
+            code = Output::TIMED_OUT;
         }
         Ok(Output { code, stdout: stdout.into_bytes(), stderr: stderr.into_bytes() })
     }
 }
 
-fn missing(stderr: &[u8]) -> Lost {
+fn missing(stderr: &[u8]) -> TransportError {
     let text = String::from_utf8_lossy(stderr);
     let text = text.trim();
     let refused = |line: &str| line.starts_with("sudo: ") || line.contains("not in the sudoers file");
@@ -116,18 +116,18 @@ fn missing(stderr: &[u8]) -> Lost {
         } else {
             "allow this user NOPASSWD in its sudoers file, or log in as root"
         };
-        return Lost::Sudo(format!("{text}; {hint}"));
+        return TransportError::Sudo(format!("{text}; {hint}"));
     }
     // A fresh Debian where root has a password has no sudo; the wording of the error depends on the user's login shell.
     if text.lines().any(|line| line.contains("sudo: not found") || line.contains("sudo: command not found")) {
-        return Lost::Sudo(format!("{text}; install the package sudo on the node, or log in as root"));
+        return TransportError::Sudo(format!("{text}; install the package sudo on the node, or log in as root"));
     }
     if let Some(shell) = text.lines().find_map(|line| line.strip_prefix(WRONG_SHELL)) {
-        return Lost::Shell(shell.to_owned());
+        return TransportError::Shell(shell.to_owned());
     }
     let last = text.lines().last().unwrap_or_default();
     let said = if last.is_empty() { String::new() } else { format!("; its last output was: {last}") };
-    Lost::Dropped(format!("the command did not report its exit code{said}"))
+    TransportError::Dropped(format!("the command did not report its exit code{said}"))
 }
 
 /// One output stream of a wrapped command, as it arrives.
@@ -189,7 +189,7 @@ mod tests {
         Wrapped::with_nonce(cmd, sudo, "NONCE".to_owned())
     }
 
-    fn open(stdout: &[u8], stderr: &[u8], took: u64) -> Result<Output, Lost> {
+    fn open(stdout: &[u8], stderr: &[u8], took: u64) -> Result<Output, TransportError> {
         let wrapped = wrapped(&Cmd::read(["x"]), false);
         let (mut out, mut err) = (wrapped.stream(), wrapped.stream());
         // Byte by byte.
@@ -235,17 +235,19 @@ mod tests {
 
     #[test]
     fn without_the_end_of_the_frame_the_result_is_unknown() {
-        let dropped = |out: &[u8], err: &[u8]| matches!(open(out, err, 0), Err(Lost::Dropped(_)));
+        let dropped = |out: &[u8], err: &[u8]| matches!(open(out, err, 0), Err(TransportError::Dropped(_)));
         assert!(dropped(b"", b""));
         assert!(dropped(b"abc", b"\nNONCE 0\n"));
         assert!(dropped(b"\nNONCE .\n", b"\nNONCE 0"));
         assert!(dropped(b"\nNONCE .\n", b"\nNONCE x\n"));
-        let Err(Lost::Sudo(why)) = open(b"", b"sudo: a password is required\n", 0) else { panic!() };
+        let Err(TransportError::Sudo(why)) = open(b"", b"sudo: a password is required\n", 0) else { panic!() };
         assert!(why.contains("NOPASSWD"));
-        let Err(Lost::Sudo(why)) = open(b"", b"sudo: sorry, you must have a tty to run sudo\n", 0) else { panic!() };
+        let Err(TransportError::Sudo(why)) = open(b"", b"sudo: sorry, you must have a tty to run sudo\n", 0) else {
+            panic!()
+        };
         assert!(why.contains("requiretty"));
         for none in ["sh: 1: sudo: not found\n", "bash: line 1: sudo: command not found\n"] {
-            let Err(Lost::Sudo(why)) = open(b"", none.as_bytes(), 127) else { panic!() };
+            let Err(TransportError::Sudo(why)) = open(b"", none.as_bytes(), 127) else { panic!() };
             assert!(why.contains("install the package sudo"));
         }
     }
@@ -260,6 +262,9 @@ mod tests {
             assert_eq!(open(&output.stdout, &output.stderr, 0).unwrap().line(), "ran");
         }
         let output = run("tcsh");
-        assert!(output.stdout.is_empty() && matches!(missing(&output.stderr), Lost::Shell(name) if name == "tcsh"));
+        assert!(
+            output.stdout.is_empty()
+                && matches!(missing(&output.stderr), TransportError::Shell(name) if name == "tcsh")
+        );
     }
 }

@@ -9,7 +9,7 @@ pub mod scheduler;
 use jiff::SignedDuration;
 use roxmltree::Document;
 
-use self::elements::{child, children, failure, node, resource, text, truth};
+use self::elements::{bool_attribute, child, children, failure, node, resource, text};
 pub use operation::OperationView;
 
 /// The command whose output [`ClusterView::parse`] reads. It lists stopped resources too, so that missing ones are noticed.
@@ -74,7 +74,7 @@ impl NodeView {
     }
 
     /// The node's state, in crm_mon's terms.
-    pub fn word(&self) -> &'static str {
+    pub fn state_label(&self) -> &'static str {
         match self {
             NodeView { online: false, unclean: true, .. } => "UNCLEAN (offline)",
             NodeView { online: true, unclean: true, .. } => "UNCLEAN (online)",
@@ -121,7 +121,7 @@ pub struct ResourceView {
 
 impl ResourceView {
     /// Id of the clone, or of the resource if it has none.
-    pub fn top(&self) -> &str {
+    pub fn top_level_id(&self) -> &str {
         self.clone.as_deref().unwrap_or(&self.id)
     }
 
@@ -132,7 +132,7 @@ impl ResourceView {
     }
 
     /// Whether the target role is `Stopped`.
-    pub fn is_to_stop(&self) -> bool {
+    pub fn is_target_stopped(&self) -> bool {
         self.target.as_deref() == Some("Stopped")
     }
 
@@ -145,7 +145,8 @@ impl ResourceView {
     /// are excluded, because they may have nowhere to run.
     pub fn will_start(&self) -> bool {
         let down = self.failed || !self.is_up();
-        self.is_starting() || (self.clone.is_none() && down && self.managed && !self.blocked && !self.is_to_stop())
+        self.is_starting()
+            || (self.clone.is_none() && down && self.managed && !self.blocked && !self.is_target_stopped())
     }
 
     /// Whether the resource has the role expected of it when running.
@@ -173,7 +174,7 @@ pub struct FailureView {
 
 impl FailureView {
     /// Describes the failure for the user.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let reason = if self.reason.is_empty() { String::new() } else { format!(" ({})", self.reason) };
         format!("{} of {} failed on {}: {}{reason}", self.task, self.resource, self.node, self.result)
     }
@@ -201,7 +202,7 @@ pub struct FencingView {
 
 impl FencingView {
     /// The event as text.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         if self.status == "pending" {
             return format!("{} of {}: under way", self.action, self.target);
         }
@@ -211,7 +212,7 @@ impl FencingView {
             self.target,
             self.delegate,
             self.status,
-            crate::time::reword(&self.completed)
+            crate::time::reformat(&self.completed)
         )
     }
 }
@@ -244,14 +245,14 @@ impl ClusterView {
                 _ => format!("crm_mon printed <{}> without a summary", root.tag_name().name()),
             });
         };
-        if let Some(dc) = child(summary, "current_dc").filter(|dc| truth(*dc, "present")) {
+        if let Some(dc) = child(summary, "current_dc").filter(|dc| bool_attribute(*dc, "present")) {
             view.dc = Some(text(dc, "name"));
-            view.quorum = truth(dc, "with_quorum");
+            view.quorum = bool_attribute(dc, "with_quorum");
         }
         if let Some(options) = child(summary, "cluster_options") {
-            view.fencing_enabled = truth(options, "stonith-enabled");
-            view.maintenance = truth(options, "maintenance-mode");
-            view.stop_all = truth(options, "stop-all-resources");
+            view.fencing_enabled = bool_attribute(options, "stonith-enabled");
+            view.maintenance = bool_attribute(options, "maintenance-mode");
+            view.stop_all = bool_attribute(options, "stop-all-resources");
         }
         view.nodes = children(root, "nodes", "node").map(node).collect();
         if let Some(resources) = child(root, "resources") {
@@ -295,7 +296,7 @@ impl ClusterView {
         const UNDER_WAY: SignedDuration = SignedDuration::from_mins(15);
         let mut ended = self.fencings.iter().filter(|it| it.target == node && it.status != "pending");
         let failed = ended.next().filter(|it| it.status == "failed")?;
-        let time = |event: &FencingView| crate::time::of_node(&event.completed);
+        let time = |event: &FencingView| crate::time::parse_node_time(&event.completed);
         let since_success =
             ended.find(|it| it.status == "success").and_then(|it| Some(time(failed)?.duration_since(time(it)?)));
         let is_settled =
@@ -313,7 +314,7 @@ impl ClusterView {
             .iter()
             .filter_map(|name| match self.node(name) {
                 None => Some(format!("{name} is not known to the cluster")),
-                Some(node) if !node.is_ready() => Some(format!("{name} is {}", node.word())),
+                Some(node) if !node.is_ready() => Some(format!("{name} is {}", node.state_label())),
                 Some(_) => None,
             })
             .collect();
@@ -338,7 +339,7 @@ impl ClusterView {
             missing.push("the cluster is in maintenance mode".to_owned());
         }
         for id in wanted {
-            if !self.resources.iter().any(|resource| resource.top() == id || resource.id == *id) {
+            if !self.resources.iter().any(|resource| resource.top_level_id() == id || resource.id == *id) {
                 missing.push(format!("{id} is not in the CIB"));
             }
             if self.is_set_to_stop(id) {
@@ -346,7 +347,7 @@ impl ClusterView {
             }
         }
         let named = |top: &str| {
-            let mut members = self.resources.iter().filter(|resource| resource.top() == top);
+            let mut members = self.resources.iter().filter(|resource| resource.top_level_id() == top);
             wanted.is_empty() || members.any(|member| wanted.iter().any(|id| id == top || *id == member.id))
         };
         missing.extend(self.down().into_iter().filter(|(top, _)| named(top)).map(|(_, what)| what));
@@ -355,15 +356,16 @@ impl ClusterView {
 
     /// Each resource or clone that does not run where it should, with a description.
     pub fn down(&self) -> Vec<(&str, String)> {
-        let mut tops: Vec<&str> = self.resources.iter().map(ResourceView::top).collect();
+        let mut tops: Vec<&str> = self.resources.iter().map(ResourceView::top_level_id).collect();
         tops.dedup();
         tops.into_iter().flat_map(|top| self.missing_of(top).into_iter().map(move |what| (top, what))).collect()
     }
 
     fn missing_of(&self, top: &str) -> Vec<String> {
-        let members: Vec<&ResourceView> = self.resources.iter().filter(|resource| resource.top() == top).collect();
+        let members: Vec<&ResourceView> =
+            self.resources.iter().filter(|resource| resource.top_level_id() == top).collect();
         let Some(first) = members.first() else { return Vec::new() };
-        if first.is_to_stop() {
+        if first.is_target_stopped() {
             return Vec::new();
         }
         if !first.managed {
@@ -373,8 +375,8 @@ impl ClusterView {
             return match first.nodes.as_slice() {
                 _ if first.blocked => vec![format!("{top} is blocked")],
                 [_] if first.is_up() && !first.failed => Vec::new(),
-                [] => vec![format!("{top} is {}", doing(first))],
-                [one] => vec![format!("{top} is {} on {one}", doing(first))],
+                [] => vec![format!("{top} is {}", current_activity(first))],
+                [one] => vec![format!("{top} is {} on {one}", current_activity(first))],
                 several => vec![format!("{top} is on {}: it is moving, or runs twice", several.join(" and "))],
             };
         }
@@ -391,7 +393,7 @@ impl ClusterView {
                     all => all
                         .iter()
                         .find(|member| !member.is_up() || member.failed)
-                        .map(|member| format!("{top} is {} on {}", doing(member), node.name)),
+                        .map(|member| format!("{top} is {} on {}", current_activity(member), node.name)),
                 }
             })
             .collect()
@@ -399,11 +401,11 @@ impl ClusterView {
 
     /// Problems that will not resolve by themselves: blocked resources, and failed actions of resources that do not run where
     /// they should. `heals` names resources whose failures expire soon (a short `failure-timeout`).
-    pub fn hopeless(&self, wanted: &[String], heals: &[String]) -> Vec<String> {
+    pub fn permanent_problems(&self, wanted: &[String], heals: &[String]) -> Vec<String> {
         let mut hopeless: Vec<String> = self
             .resources
             .iter()
-            .filter(|resource| resource.blocked && !resource.is_to_stop())
+            .filter(|resource| resource.blocked && !resource.is_target_stopped())
             .map(|resource| format!("{} is blocked; {}", resource.id, how_to_clean(&resource.id)))
             .collect();
         hopeless.extend(wanted.iter().filter(|id| self.is_set_to_stop(id)).map(|id| {
@@ -418,7 +420,7 @@ impl ClusterView {
             // an instance of a clone has nowhere else to go.
             let instance = self.resources.iter().find(|resource| resource.id == failure.resource);
             let stuck = instance.is_some_and(|resource| {
-                let top = format!("{} ", resource.top());
+                let top = format!("{} ", resource.top_level_id());
                 missing.iter().any(|line| line.starts_with(&top))
                     && match resource.clone {
                         Some(_) => !self.runs_on(&failure.resource, &failure.node),
@@ -431,7 +433,7 @@ impl ClusterView {
             });
             let lasting = matches!(failure.task.as_str(), "start" | "promote" | "stop" | "migrate_from");
             if stuck && lasting && !heals.contains(&failure.resource) {
-                hopeless.push(format!("{}; {}", failure.words(), how_to_clean(&failure.resource)));
+                hopeless.push(format!("{}; {}", failure.describe(), how_to_clean(&failure.resource)));
             }
         }
         hopeless.dedup();
@@ -440,7 +442,7 @@ impl ClusterView {
 
     /// Whether this clone, on which other resources depend, is set to stop. Whether a VM is stopped is up to the user.
     fn is_set_to_stop(&self, clone: &str) -> bool {
-        self.resources.iter().any(|resource| resource.clone.as_deref() == Some(clone) && resource.is_to_stop())
+        self.resources.iter().any(|resource| resource.clone.as_deref() == Some(clone) && resource.is_target_stopped())
     }
 
     fn runs_on(&self, id: &str, node: &str) -> bool {
@@ -470,7 +472,7 @@ pub fn is_true(value: &str) -> bool {
     ["true", "1", "yes", "y", "on"].iter().any(|word| value.eq_ignore_ascii_case(word))
 }
 
-fn doing(resource: &ResourceView) -> String {
+fn current_activity(resource: &ResourceView) -> String {
     match &resource.pending {
         Some(pending) => pending.to_lowercase(),
         None if resource.failed => format!("{} and failed", resource.role.to_lowercase()),

@@ -5,7 +5,7 @@
 
 mod holds;
 
-pub use holds::{Consent, Evidence, Holds};
+pub use holds::{Consent, DeviceContent, Evidence};
 
 use crate::node::Cmd;
 use crate::pair::drbd::Generation;
@@ -14,7 +14,7 @@ use crate::pair::drbd::Generation;
 pub const STATE: &str = "/var/lib/hapair";
 
 /// The smallest usable device: on smaller ones `drbdmeta` 8.0 fails, and OCFS2 has no room.
-pub const SMALLEST: u64 = 128 << 20;
+pub const MIN_SIZE: u64 = 128 << 20;
 
 /// The shell function `probe DEVICE DISK RESOURCE MINOR`, which prints a line `key=value` for each fact. It uses builtins
 /// where possible, because a process can cost 25 ms.
@@ -188,7 +188,7 @@ pub fn parse(text: &str) -> Device {
             "head" => (d.head, d.unreadable) = (value != "zero", d.unreadable || value == "unreadable"),
             "tail" => (d.tail, d.unreadable) = (value != "zero", d.unreadable || value == "unreadable"),
             "middle" => d.middle = value != "zero",
-            "serial" if names_one_disk(value.trim()) => d.serials.push(value.trim().to_owned()),
+            "serial" if is_unique_serial(value.trim()) => d.serials.push(value.trim().to_owned()),
             "link" => links.extend(value.split_once(' ').map(|(n, to)| (n.to_owned(), to.to_owned()))),
             "made" => d.made = Some(value.trim().to_owned()),
             "peer" => d.peer = Some(value.trim().to_owned()),
@@ -223,7 +223,7 @@ pub fn parse(text: &str) -> Device {
 
 /// Whether a serial number identifies a single disk. Some drivers report placeholders, and consent to erase `(null)` or
 /// `0000` would match every disk.
-pub(crate) fn names_one_disk(serial: &str) -> bool {
+pub(crate) fn is_unique_serial(serial: &str) -> bool {
     let word = serial.to_ascii_lowercase();
     serial.starts_with(|c: char| c.is_ascii_alphanumeric())
         && serial.chars().any(|c| c != '0')

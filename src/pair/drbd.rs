@@ -12,7 +12,7 @@ use crate::node::{Cmd, Output};
 pub const MINOR: u32 = 0;
 
 /// The distance between the minor numbers of a VM's volumes: the first has the VM's number, such as 3, the others 1003, 2003...
-pub const VOLUMES: u32 = 1000;
+pub const VOLUME_MINOR_STEP: u32 = 1000;
 
 /// The shell function `as_primary RESOURCE COMMAND...`.
 pub const AS_PRIMARY: &str = include_str!("drbd/as_primary.sh");
@@ -91,7 +91,7 @@ impl Device {
     }
 
     /// The two sides are connected, and both disks are up to date.
-    pub fn whole(&self) -> bool {
+    pub fn is_in_sync(&self) -> bool {
         self.connected() && self.disk == DiskState::UpToDate && self.peer_disk == DiskState::UpToDate
     }
 
@@ -247,8 +247,8 @@ pub struct View {
 }
 
 /// The query whose output [`view`] parses. Covers only this resource, even if others exist.
-pub fn look(resource: &str, minor: u32) -> Cmd {
-    const LOOK: &str = r#"
+pub fn query(resource: &str, minor: u32) -> Cmd {
+    const QUERY: &str = r#"
 [ -r /proc/drbd ] || exit 0
 state() {
 	text= own=
@@ -274,7 +274,7 @@ case $own in
 	;;
 esac
 "#;
-    Cmd::read_sh(LOOK, [resource, &minor.to_string()])
+    Cmd::read_sh(QUERY, [resource, &minor.to_string()])
 }
 
 /// Parses the output of [`look`].

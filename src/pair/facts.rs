@@ -7,7 +7,7 @@
 //! | for | use |
 //! |---|---|
 //! | a backing device | [`Facts::disks`]: [`disk::Disk`] with `parts` (what each holds, who uses it) and `gaps` ([`disk::Disk::room`] is the space that `storage.create` would use); [`Facts::volumes`] for logical volumes |
-//! | consent by serial | [`disk::Disk::serial`], or a name from [`disk::Disk::by_id`] or [`disk::Part::by_id`] |
+//! | consent by serial | [`disk::Disk::serial`], or a name from [`disk::Disk::by_id`] or [`disk::DiskPartition::by_id`] |
 //! | a cluster link | [`Facts::links`]: [`link::Link`] with `kind`, `carrier`, `megabits`, `addresses`, `default_route` |
 //! | the machine | [`Facts::identity`], [`Facts::cpu`], [`Facts::memory_mib`], [`Facts::virtualization`] |
 //! | what already exists | [`Facts::presence`], [`Facts::software`], [`Facts::firewall`] |
@@ -35,7 +35,7 @@ use std::net::Ipv4Addr;
 use anyhow::{Result, bail};
 
 use self::release::release_title;
-use crate::answers::{Create, Reach};
+use crate::answers::{Connection, Create};
 use crate::features;
 use crate::node::{Cmd, Output};
 use crate::pair::device::split;
@@ -160,7 +160,7 @@ impl Facts {
         if let Some((_, part)) = self.partition(path) {
             return Some((&part.path, part.bytes));
         }
-        if let Some(disk) = self.disks.iter().find(|disk| disk.is(path)) {
+        if let Some(disk) = self.disks.iter().find(|disk| disk.has_path(path)) {
             return Some((path, disk.bytes));
         }
         // /dev/vg0/data is the same as /dev/mapper/vg0-data, where a dash within a name is doubled.
@@ -168,7 +168,8 @@ impl Facts {
             .strip_prefix("/dev/")
             .and_then(|name| name.split_once('/'))
             .map(|(group, volume)| format!("/dev/mapper/{}-{}", group.replace('-', "--"), volume.replace('-', "--")));
-        let volume = self.volumes.iter().find(|volume| volume.is(path) || Some(&volume.path) == mapped.as_ref())?;
+        let volume =
+            self.volumes.iter().find(|volume| volume.has_path(path) || Some(&volume.path) == mapped.as_ref())?;
         Some((&volume.path, volume.bytes))
     }
 
@@ -178,28 +179,28 @@ impl Facts {
             let (path, _) = self.device_size(device)?;
             self.volumes.iter().find(|volume| volume.path == path).map(|volume| volume.sector)
         };
-        self.place(device).map(|(disk, _)| disk.sector).or_else(of_volume).filter(|bytes| *bytes > 0)
+        self.locate_device(device).map(|(disk, _)| disk.sector).or_else(of_volume).filter(|bytes| *bytes > 0)
     }
 
     /// The port on which the node's sshd listens at `address`, if not 22. If the node does not report the port, the
     /// port of `reach`, the login that hapair uses, is the fallback.
-    pub fn other_ssh_port(&self, address: Ipv4Addr, reach: &Reach) -> Option<u16> {
-        let typed = if let Reach::Ssh { port, .. } = reach { *port } else { None };
-        self.presence.ssh_port(address).or(typed).filter(|port| *port != presence::USUAL_SSH_PORT)
+    pub fn other_ssh_port(&self, address: Ipv4Addr, reach: &Connection) -> Option<u16> {
+        let typed = if let Connection::Ssh { port, .. } = reach { *port } else { None };
+        self.presence.ssh_port(address).or(typed).filter(|port| *port != presence::DEFAULT_SSH_PORT)
     }
 
     /// A partition by its path, or by a name under /dev/disk/by-id; with its disk.
-    pub fn partition(&self, path: &str) -> Option<(&disk::Disk, &disk::Part)> {
-        self.disks.iter().find_map(|disk| Some((disk, disk.parts.iter().find(|part| part.is(path))?)))
+    pub fn partition(&self, path: &str) -> Option<(&disk::Disk, &disk::DiskPartition)> {
+        self.disks.iter().find_map(|disk| Some((disk, disk.parts.iter().find(|part| part.has_path(path))?)))
     }
 
     /// The disk and partition of a device in the answers file. The partition is `None` if it does not exist yet, or if
     /// the device is a whole disk.
-    pub fn place(&self, device: &str) -> Option<(&disk::Disk, Option<&disk::Part>)> {
+    pub fn locate_device(&self, device: &str) -> Option<(&disk::Disk, Option<&disk::DiskPartition>)> {
         if let Some((disk, part)) = self.partition(device) {
             return Some((disk, Some(part)));
         }
-        let whole = |path: &str| self.disks.iter().find(|disk| disk.is(path));
+        let whole = |path: &str| self.disks.iter().find(|disk| disk.has_path(path));
         Some((whole(device).or_else(|| whole(&split(device)?.0))?, None))
     }
 
@@ -208,10 +209,10 @@ impl Facts {
         if let Some((_, bytes)) = self.device_size(device) {
             return Some(bytes);
         }
-        let (disk, _) = self.place(device)?;
+        let (disk, _) = self.locate_device(device)?;
         match create {
             Create::No => None,
-            Create::Rest => Some(disk.room()).filter(|room| *room > 0),
+            Create::Rest => Some(disk.free_bytes()).filter(|room| *room > 0),
             Create::Bytes(bytes) => Some(bytes),
         }
     }
@@ -253,21 +254,21 @@ fn machine_reads() -> Vec<Cmd> {
 
 /// The commands of the survey: about two dozen, to be run in one round trip.
 pub fn reads() -> Vec<Cmd> {
-    reads_of(Depth::Whole)
+    reads_at_depth(Depth::Whole)
 }
 
 /// The commands of a survey of this depth.
-pub fn reads_of(depth: Depth) -> Vec<Cmd> {
+pub fn reads_at_depth(depth: Depth) -> Vec<Cmd> {
     PARTS.iter().filter(|(_, least)| *least <= depth).flat_map(|(part, _)| part()).collect()
 }
 
 /// Parses the outputs of [`reads`]. Fails if the node does not even report its kernel.
-pub fn judge(outputs: &[Output]) -> Result<Facts> {
-    judge_of(Depth::Whole, outputs)
+pub fn evaluate(outputs: &[Output]) -> Result<Facts> {
+    evaluate_at_depth(Depth::Whole, outputs)
 }
 
-/// Like [`judge`], for the outputs of [`reads_of`]. Facts that were not read are empty.
-pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
+/// Like [`judge`], for the outputs of [`reads_at_depth`]. Facts that were not read are empty.
+pub fn evaluate_at_depth(depth: Depth, outputs: &[Output]) -> Result<Facts> {
     let mut rest = outputs;
     let [clock, machine, kernel, links, presence, vms, software, setup, firewall, disks] =
         PARTS.map(|(part, least)| {
@@ -350,10 +351,11 @@ impl Facts {
     fn mark_drbd(&mut self) {
         for drbd in &self.presence.drbd_disks {
             let word = format!("DRBD {}", drbd.resource).trim_end().to_owned();
-            for part in self.disks.iter_mut().flat_map(|disk| &mut disk.parts).filter(|part| part.is(&drbd.disk)) {
+            for part in self.disks.iter_mut().flat_map(|disk| &mut disk.parts).filter(|part| part.has_path(&drbd.disk))
+            {
                 part.uses.push(word.clone());
             }
-            for volume in self.volumes.iter_mut().filter(|volume| volume.is(&drbd.disk)) {
+            for volume in self.volumes.iter_mut().filter(|volume| volume.has_path(&drbd.disk)) {
                 volume.uses.push(word.clone());
             }
         }

@@ -16,10 +16,10 @@ use serde::Serialize;
 
 use crate::node::{Cmd, Output};
 
-pub use configuration::{Configuration, by_sbd, hash, hash_without_logins, is_of};
+pub use configuration::{Configuration, hash, hash_without_logins, record_matches_cib, uses_sbd};
 
-const LOOK: &str = include_str!("fencing/look.sh");
-const KEEP: &str = include_str!("fencing/keep.sh");
+const QUERY: &str = include_str!("fencing/look.sh");
+const SAVE_RECORD: &str = include_str!("fencing/keep.sh");
 
 /// The fields of a record, stored as lines `KEY=VALUE`.
 pub type Fields = BTreeMap<String, String>;
@@ -78,7 +78,7 @@ impl Proof {
     }
 
     /// Whether the node with these records is the machine that was switched off, and not its replacement.
-    pub fn is_for(&self, victim: &Kept) -> bool {
+    pub fn is_for(&self, victim: &FencingRecords) -> bool {
         if !self.machine.is_empty() {
             return self.machine == victim.machine;
         }
@@ -108,7 +108,7 @@ impl Proof {
     }
 
     /// Describes the proof: `node2 by node1 on 2026-..., method ipmi, with the cluster link cut, 24 s`.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let took = match (self.seconds, self.whole_after) {
             (Some(seconds), Some(whole)) => format!(", {seconds} s, healthy again after {whole} s"),
             (Some(seconds), None) => format!(", {seconds} s"),
@@ -119,7 +119,7 @@ impl Proof {
             "{} by {} on {}, method {}{cut}{took}",
             self.victim,
             self.by,
-            crate::time::reword(&self.date),
+            crate::time::reformat(&self.date),
             self.method
         )
     }
@@ -135,7 +135,7 @@ pub struct Skipped {
 
 /// The fencing records stored on one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Kept {
+pub struct FencingRecords {
     /// The node's boot id.
     pub boot: String,
     pub machine: String,
@@ -156,14 +156,14 @@ pub struct Kept {
 }
 
 /// The query for a node's fencing records.
-pub fn look() -> Cmd {
-    Cmd::read_sh(LOOK, [] as [&str; 0])
+pub fn query() -> Cmd {
+    Cmd::read_sh(QUERY, [] as [&str; 0])
 }
 
 /// Parses the output of [`look`].
-pub fn parse(output: &Output) -> Kept {
+pub fn parse(output: &Output) -> FencingRecords {
     let text = output.text();
-    let mut kept = Kept::default();
+    let mut kept = FencingRecords::default();
     let mut files: BTreeMap<String, Fields> = BTreeMap::new();
     for line in text.lines() {
         let Some((name, value)) = line.split_once(' ') else { continue };
@@ -196,13 +196,13 @@ pub fn parse(output: &Output) -> Kept {
 }
 
 /// The command that atomically writes the record `name` in /var/lib/hapair, and then removes the record `instead`.
-pub fn keep(name: &str, text: &str, instead: &str) -> Cmd {
-    Cmd::write_sh(KEEP, [name, text, instead])
+pub fn save_record(name: &str, text: &str, instead: &str) -> Cmd {
+    Cmd::write_sh(SAVE_RECORD, [name, text, instead])
 }
 
 /// Like [`keep`], but passes the text on standard input so that it appears on no command line.
-pub fn keep_secret(name: &str, text: String) -> Cmd {
-    Cmd::write_sh(&format!("set -- \"$1\" \"$(cat)\n\" ''\n{KEEP}"), [name]).stdin(text).secret(true)
+pub fn save_secret_record(name: &str, text: String) -> Cmd {
+    Cmd::write_sh(&format!("set -- \"$1\" \"$(cat)\n\" ''\n{SAVE_RECORD}"), [name]).stdin(text).secret(true)
 }
 
 /// Fields as the text of a record.
@@ -240,8 +240,8 @@ mod tests {
         assert_eq!(kept.attempts["node1"]["old-boot"], "cc");
         assert_eq!(kept.skipped, Some(Skipped { date: "d".to_owned(), configuration: "c".to_owned() }));
         assert_eq!(
-            proof.words(),
-            format!("node2 by node1 on {}, method ipmi, 24 s", crate::time::reword("2026-11-23T00:40:00Z"))
+            proof.describe(),
+            format!("node2 by node1 on {}, method ipmi, 24 s", crate::time::reformat("2026-11-23T00:40:00Z"))
         );
     }
 
@@ -255,10 +255,10 @@ mod tests {
             cmd.argv[2] = cmd.argv[2].replace("/var/lib/hapair", &folder.path().to_string_lossy());
             Local::new().exec(&cmd).expect("an output")
         };
-        assert!(here(&keep("fencing-node2.trying", "old-boot=aa\n", "")).ok());
-        assert!(parse(&here(&look())).attempts.contains_key("node2"));
-        assert!(here(&keep("fencing.skipped", "date=d\nconfiguration=c\n", "fencing-node2.trying")).ok());
-        let kept = parse(&here(&look()));
+        assert!(here(&save_record("fencing-node2.trying", "old-boot=aa\n", "")).ok());
+        assert!(parse(&here(&query())).attempts.contains_key("node2"));
+        assert!(here(&save_record("fencing.skipped", "date=d\nconfiguration=c\n", "fencing-node2.trying")).ok());
+        let kept = parse(&here(&query()));
         assert!(kept.attempts.is_empty() && kept.skipped.is_some());
         assert!(kept.boot.len() > 30 && kept.uptime > 0 && kept.now.ends_with('Z'), "{kept:?}");
     }

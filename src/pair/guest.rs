@@ -6,13 +6,13 @@
 
 mod domain;
 pub mod generation;
+pub mod imported;
 pub mod iotune;
 pub mod isolated;
 pub mod listeners;
 pub mod live;
 mod password;
 pub mod reach;
-pub mod taken;
 mod tree;
 mod xl;
 pub mod xml;
@@ -44,7 +44,7 @@ pub enum Need {
     /// path.
     File(&'static str, String),
     /// A file that is created when the VM starts, so its directory must exist. Contains a description and the path.
-    Made(&'static str, String),
+    CreatedFile(&'static str, String),
     /// A bridge; empty for Xen's default.
     Bridge(String),
     /// A network interface of the host.
@@ -64,7 +64,7 @@ pub enum Need {
     /// An address on which the VM's display or ports listen.
     Address(String),
     /// Describes something that ties the VM to one node: `a PCI device of the host (0000:03:00.0)`.
-    Bound(String),
+    NodeBound(String),
     /// Something that works but deserves a hint. Contains the problem and the remedy.
     Advice(String, &'static str),
 }
@@ -96,7 +96,7 @@ impl Guest {
     }
 
     /// Why the cluster can't run the guest: its name is not `name`, or its data is not accessible to the other node.
-    pub fn complaint(&self, name: &str, mount: &str) -> Option<String> {
+    pub fn problem(&self, name: &str, mount: &str) -> Option<String> {
         match &self.name {
             Some(own) if own == name => {}
             Some(own) => {

@@ -53,7 +53,7 @@ pub fn cluster_view(output: &Output) -> Result<ClusterView, String> {
 
 /// Describes a mirror's connection and disk states; `None` if the mirror is connected and both copies are up to date.
 pub fn degraded(device: &Device) -> Option<String> {
-    (!device.whole()).then(|| format!("{} and {}/{}", device.connection, device.disk, device.peer_disk))
+    (!device.is_in_sync()).then(|| format!("{} and {}/{}", device.connection, device.disk, device.peer_disk))
 }
 
 /// Prints `/proc/drbd`, and then the minor numbers of the VMs' own mirrors, if they have any.

@@ -3,7 +3,7 @@
 pub mod inspection;
 mod reading;
 
-pub use reading::Reading;
+pub use reading::ReadOptions;
 
 use crate::node::Output;
 use crate::pair::device::bytes;
@@ -11,7 +11,7 @@ use crate::pair::device::bytes;
 /// Shell functions that find the files that an image refers to.
 pub const OTHER_FILES: &str = include_str!("image/other_files.sh");
 
-/// The script whose output [`File::parse`] parses. `$1` is the file, or empty. For a VM's disk, use [`Reading::read`].
+/// The script whose output [`File::parse`] parses. `$1` is the file, or empty. For a VM's disk, use [`ReadOptions::read`].
 pub const READ: &str =
     concat!(include_str!("image/other_files.sh"), include_str!("image/snapshots.sh"), include_str!("image/read.sh"));
 
@@ -21,7 +21,7 @@ pub enum Format {
     /// A virtual machine's disk: the name of the format, and what `qemu-img` calls it.
     Disk(&'static str, &'static str),
     /// One compressed file: the name of the format, and the command that decompresses it to standard output.
-    Packed(&'static str, &'static [&'static str]),
+    Compressed(&'static str, &'static [&'static str]),
     /// An archive: the name of the format, and the words of the command that unpacks it, before and after the file's name.
     Archive(&'static str, &'static [&'static str], &'static [&'static str]),
     /// A CD or a DVD.
@@ -30,10 +30,10 @@ pub enum Format {
     Other(&'static str),
 }
 
-use Format::{Archive, Cd, Disk, Other, Packed};
+use Format::{Archive, Cd, Compressed, Disk, Other};
 
 /// Signatures at the start of a file. A longer signature must come before any signature that is its prefix.
-const MARKS: &[(&[u8], Format)] = &[
+const SIGNATURES: &[(&[u8], Format)] = &[
     (b"QFI\xfb\0\0\0\x01", Disk("qcow", "qcow")),
     (b"QFI\xfb", Disk("qcow2", "qcow2")),
     (b"KDMV", Disk("VMDK (VMware)", "vmdk")),
@@ -45,15 +45,15 @@ const MARKS: &[(&[u8], Format)] = &[
     (b"WithoutFreeSpace", Disk("Parallels", "parallels")),
     (b"WithouFreSpacExt", Disk("Parallels", "parallels")),
     (b"Bochs Virtual HD Image", Disk("Bochs", "bochs")),
-    (b"\x1f\x8b", Packed("gzip", &["gzip", "-dc"])),
-    (b"\x1f\x9d", Packed("compress", &["gzip", "-dc"])),
-    (b"\xfd7zXZ\0", Packed("xz", &["xz", "-dc"])),
-    (b"\x5d\0\0", Packed("lzma", &["xz", "--format=lzma", "-dc"])),
-    (b"\x28\xb5\x2f\xfd", Packed("zstd", &["zstd", "-dc"])),
-    (b"BZh", Packed("bzip2", &["bzip2", "-dc"])),
-    (b"LZIP", Packed("lzip", &["lzip", "-dc"])),
-    (b"\x04\x22\x4d\x18", Packed("lz4", &["lz4", "-dc"])),
-    (b"\x89LZO\0", Packed("lzop", &["lzop", "-dc"])),
+    (b"\x1f\x8b", Compressed("gzip", &["gzip", "-dc"])),
+    (b"\x1f\x9d", Compressed("compress", &["gzip", "-dc"])),
+    (b"\xfd7zXZ\0", Compressed("xz", &["xz", "-dc"])),
+    (b"\x5d\0\0", Compressed("lzma", &["xz", "--format=lzma", "-dc"])),
+    (b"\x28\xb5\x2f\xfd", Compressed("zstd", &["zstd", "-dc"])),
+    (b"BZh", Compressed("bzip2", &["bzip2", "-dc"])),
+    (b"LZIP", Compressed("lzip", &["lzip", "-dc"])),
+    (b"\x04\x22\x4d\x18", Compressed("lz4", &["lz4", "-dc"])),
+    (b"\x89LZO\0", Compressed("lzop", &["lzop", "-dc"])),
     (b"PK\x03\x04", Archive("zip", &["unzip"], &["-d"])),
     (b"7z\xbc\xaf\x27\x1c", Archive("7z", &["7z", "x"], &[])),
     (b"Rar!\x1a\x07", Archive("rar", &["unrar", "x"], &[])),
@@ -150,7 +150,9 @@ impl File {
             bytes: value("source-size ")?.parse().unwrap_or(0),
             head: hex("source-head "),
             cd: hex("source-cd "),
-            cd_bytes: little(&hex("source-blocks "), 0, 4).filter(|_| hex("source-cd ") == b"CD001").unwrap_or(0)
+            cd_bytes: little_endian(&hex("source-blocks "), 0, 4)
+                .filter(|_| hex("source-cd ") == b"CD001")
+                .unwrap_or(0)
                 * 2048,
             tail: hex("source-tail "),
             inner: hex("source-inner "),
@@ -212,7 +214,7 @@ impl File {
             Some(Cd) if self.cd_bytes > self.bytes => ("truncated", "download it again"),
             Some(Cd) => return Ok(()),
             None if self.bytes == 0 => ("empty", "download it again"),
-            Some(Packed(..) | Archive(..)) => ("compressed or an archive", "unpack it, and name the ISO in it"),
+            Some(Compressed(..) | Archive(..)) => ("compressed or an archive", "unpack it, and name the ISO in it"),
             Some(Other(what)) => (what, "name the ISO of an installer"),
             Some(Format::Disk(..)) | None => {
                 ("not an ISO", "name the ISO of an installer; a disk image goes to --from")
@@ -240,7 +242,7 @@ impl File {
         let plain = |format, bytes| DiskSource { format, unpack: &[], part: None, bytes };
         match self.format() {
             None if self.bytes == 0 => problem("is empty", "copy the image again"),
-            None => match expected(&self.head).filter(|expected| *expected > self.bytes) {
+            None => match min_size_for_partitions(&self.head).filter(|expected| *expected > self.bytes) {
                 Some(expected) => problem(
                     &format!("is truncated: its partitions need {}", bytes(expected)),
                     "copy the image again; it is incomplete",
@@ -262,13 +264,15 @@ impl File {
                 if format == "vpc" && !self.tail.windows(8).take(2).any(|mark| mark == b"conectix") {
                     return problem(&format!("is a truncated {name} image"), "copy the image again; it is incomplete");
                 }
-                if footer.get(60..64) == Some(&[0, 0, 0, 4]) || format == "vdi" && little(&self.head, 76, 4) > Some(2) {
+                if footer.get(60..64) == Some(&[0, 0, 0, 4])
+                    || format == "vdi" && little_endian(&self.head, 76, 4) > Some(2)
+                {
                     return problem(
                         &format!("is a {name} image with only the differences to another one"),
                         "merge it with its parent first, in the hypervisor that made it",
                     );
                 }
-                if self.head.starts_with(b"KDMV") && little(&self.head, 36, 8) == Some(0) {
+                if self.head.starts_with(b"KDMV") && little_endian(&self.head, 36, 8) == Some(0) {
                     return problem(
                         "is only one part of a VMDK image",
                         "name the small .vmdk file that lists the parts",
@@ -276,7 +280,7 @@ impl File {
                 }
                 Ok(plain(format, disk_bytes(format, &self.head, footer).or(self.disk)))
             }
-            Some(Packed(name, unpack)) => {
+            Some(Compressed(name, unpack)) => {
                 let inside = signature(&self.inner);
                 let format = match inside {
                     None if !self.inner.is_empty() => "raw",
@@ -342,7 +346,7 @@ impl File {
                 format!("{path} has no disk image {}", wanted.unwrap_or_default()),
                 format!("correct `member` in the answers; `tar -tf {path}` lists its files"),
             )),
-            [] if self.members.iter().any(|member| matches!(signature(&member.head), Some(Packed(..)))) => Err((
+            [] if self.members.iter().any(|member| matches!(signature(&member.head), Some(Compressed(..)))) => Err((
                 format!("{path} is an archive of compressed files"),
                 format!("unpack it (tar -xf {path}), and name the disk image; it may stay compressed"),
             )),
@@ -377,7 +381,7 @@ fn signature(head: &[u8]) -> Option<Format> {
     if at(257, b"ustar") {
         return Some(Archive("tar (or an OVA)", &["tar", "-xvf"], &["-C"]));
     }
-    let marked = MARKS.iter().find(|(mark, _)| at(0, mark)).map(|(_, format)| *format);
+    let marked = SIGNATURES.iter().find(|(mark, _)| at(0, mark)).map(|(_, format)| *format);
     // A boot sector may begin with anything.
     let boots = at(510, b"\x55\xaa");
     if marked.is_some() && (!boots || matches!(marked, Some(Disk(..)))) {
@@ -390,38 +394,39 @@ fn signature(head: &[u8]) -> Option<Format> {
     (text && !boots).then_some(if configuration { CONFIGURATION } else { TEXT })
 }
 
-fn little(bytes: &[u8], at: usize, length: usize) -> Option<u64> {
+fn little_endian(bytes: &[u8], at: usize, length: usize) -> Option<u64> {
     Some(bytes.get(at..at + length)?.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte)))
 }
 
-fn big(bytes: &[u8], at: usize) -> Option<u64> {
+fn big_endian(bytes: &[u8], at: usize) -> Option<u64> {
     Some(u64::from_be_bytes(bytes.get(at..at + 8)?.try_into().ok()?))
 }
 
 /// Size of the disk in an image, from its header. Other formats keep it elsewhere.
 fn disk_bytes(format: &str, head: &[u8], vhd_footer: &[u8]) -> Option<u64> {
     match format {
-        "qcow" | "qcow2" => big(head, 24),
-        "vmdk" if head.starts_with(b"KDMV") => little(head, 12, 8).map(|sectors| sectors.saturating_mul(512)),
-        "vpc" => big(vhd_footer, 48),
-        "vdi" => little(head, 368, 8),
-        "qed" => little(head, 48, 8),
+        "qcow" | "qcow2" => big_endian(head, 24),
+        "vmdk" if head.starts_with(b"KDMV") => little_endian(head, 12, 8).map(|sectors| sectors.saturating_mul(512)),
+        "vpc" => big_endian(vhd_footer, 48),
+        "vdi" => little_endian(head, 368, 8),
+        "qed" => little_endian(head, 48, 8),
         _ => None,
     }
 }
 
 /// Where the last block of a VDI ends.
 fn vdi_end(head: &[u8]) -> Option<u64> {
-    let (data, block, allocated) = (little(head, 344, 4)?, little(head, 376, 4)?, little(head, 388, 4)?);
+    let (data, block, allocated) =
+        (little_endian(head, 344, 4)?, little_endian(head, 376, 4)?, little_endian(head, 388, 4)?);
     Some(data + block * allocated)
 }
 
 /// The size that a disk with this partition table must have at least.
-fn expected(head: &[u8]) -> Option<u64> {
+fn min_size_for_partitions(head: &[u8]) -> Option<u64> {
     const SECTOR: u64 = 512;
     if head.get(512..520) == Some(b"EFI PART") {
         // The last sector holds the backup of the table.
-        return little(head, 544, 8).map(|last| last.saturating_add(1).saturating_mul(SECTOR));
+        return little_endian(head, 544, 8).map(|last| last.saturating_add(1).saturating_mul(SECTOR));
     }
     if head.get(510..512) != Some(b"\x55\xaa") {
         return None;
@@ -432,7 +437,7 @@ fn expected(head: &[u8]) -> Option<u64> {
         return None;
     }
     let used = entries.iter().filter(|entry| ![0, 0xee].contains(&entry[4]));
-    used.filter_map(|entry| Some((little(entry, 8, 4)? + little(entry, 12, 4)?) * SECTOR)).max()
+    used.filter_map(|entry| Some((little_endian(entry, 8, 4)? + little_endian(entry, 12, 4)?) * SECTOR)).max()
 }
 
 fn unhex(text: &str) -> Vec<u8> {

@@ -19,9 +19,9 @@ pub const CLONING: &str = "hapair-cloning";
 /// Tag of a volume to which an image still has to be copied.
 pub const EMPTY: &str = "hapair-empty";
 /// The percentage of the pool that fully allocated disks may use. The rest is for snapshots: a full pool stops all VMs.
-pub const PROMISED: u64 = 80;
+pub const MAX_DISK_PERCENT: u64 = 80;
 
-const LOOK: &str = include_str!("lvm.sh");
+const QUERY: &str = include_str!("lvm.sh");
 
 /// Tag that identifies the cluster to which a volume group belongs.
 pub fn tag(cluster: &str) -> String {
@@ -41,8 +41,8 @@ fn whole_percent(text: &str) -> u8 {
 }
 
 /// The query whose output [`Lvm::parse`] parses. `device` may be empty if only the volumes are needed.
-pub fn look(device: &str) -> Cmd {
-    Cmd::read_sh(LOOK, [device, GROUP])
+pub fn query(device: &str) -> Cmd {
+    Cmd::read_sh(QUERY, [device, GROUP])
 }
 
 /// A logical volume of [`GROUP`].
@@ -106,13 +106,13 @@ pub struct Lvm {
 
 /// Whether a device can be used for the pool.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Claim {
+pub enum PoolDeviceState {
     /// LVM does not use the device.
     Free,
     /// The device contains this cluster's pool.
     Ours,
     /// hapair was interrupted while creating the pool; the device contains no VM data.
-    HalfMade,
+    Interrupted,
     /// The device must not be used. Contains the refusal kind, the problem and the remedy.
     Refused(RefusalKind, String, String),
 }
@@ -165,8 +165,10 @@ impl Lvm {
     /// Checks that the VMs' disks can grow by `more` bytes. The error is a sentence about the pool on `node`.
     pub fn require_room_for_disks(&self, more: u64, node: &str) -> Result<(), String> {
         let (Commitment { disks, snapshots }, pool) = (self.commitment(), self.pool().map_or(0, |pool| pool.bytes));
-        let limit = if disks + more > pool / 100 * PROMISED {
-            format!("they may take at most {PROMISED} %: the rest is for snapshots, and a full pool stops all VMs")
+        let limit = if disks + more > pool / 100 * MAX_DISK_PERCENT {
+            format!(
+                "they may take at most {MAX_DISK_PERCENT} %: the rest is for snapshots, and a full pool stops all VMs"
+            )
         } else if disks + more + snapshots > pool {
             format!("{} are reserved for the snapshots that `hapair vm list` shows", bytes(snapshots))
         } else {
@@ -187,10 +189,10 @@ impl Lvm {
     }
 
     /// Whether a device may hold the pool of this cluster, as far as LVM can tell.
-    pub fn claim(&self, device: &Device, cluster: &str) -> Claim {
+    pub fn claim(&self, device: &Device, cluster: &str) -> PoolDeviceState {
         let name = device.name();
         if self.logical {
-            return Claim::Refused(
+            return PoolDeviceState::Refused(
                 RefusalKind::Preflight,
                 format!(
                     "{name} is a logical volume, and LVM does not search logical volumes for volume groups: after a reboot the disks of the VMs would be gone"
@@ -200,19 +202,19 @@ impl Lvm {
         }
         if let Some((group, tags)) = self.here.as_ref().filter(|(group, _)| group == GROUP) {
             return if !tags.contains(&tag(cluster)) {
-                Claim::Refused(
+                PoolDeviceState::Refused(
                     RefusalKind::Consent,
                     format!("{name} holds a volume group {group} that does not belong to this cluster"),
                     format!("check what it holds (`lvs {group}`); if you don't need it: `vgremove {group}` there"),
                 )
             } else if self.pool().is_some() {
-                Claim::Ours
+                PoolDeviceState::Ours
             } else {
-                Claim::HalfMade
+                PoolDeviceState::Interrupted
             };
         }
         if let Some(other) = self.elsewhere.first() {
-            return Claim::Refused(
+            return PoolDeviceState::Refused(
                 RefusalKind::Preflight,
                 format!(
                     "there is already a volume group {GROUP} on {other}: hapair needs that name for its own group on {name}"
@@ -223,8 +225,8 @@ impl Lvm {
             );
         }
         match &self.here {
-            Some((group, _)) if group.is_empty() && device.making => Claim::HalfMade,
-            _ => Claim::Free,
+            Some((group, _)) if group.is_empty() && device.making => PoolDeviceState::Interrupted,
+            _ => PoolDeviceState::Free,
         }
     }
 }
@@ -243,10 +245,13 @@ mod tests {
     #[test]
     fn the_pool_of_this_cluster_is_recognized_by_its_tag() {
         let (found, device) = (lvm(POOL_THERE), Device::default());
-        assert_eq!(found.claim(&device, "pair"), Claim::Ours);
+        assert_eq!(found.claim(&device, "pair"), PoolDeviceState::Ours);
         assert!(found.pool().is_some_and(Volume::zeroes) && found.volume("vm-db").is_some_and(Volume::is_new));
-        assert!(matches!(found.claim(&device, "web"), Claim::Refused(RefusalKind::Consent, ..)));
-        assert_eq!(lvm("installed=yes\nhere=hapair|hapair:pair\n").claim(&device, "pair"), Claim::HalfMade);
+        assert!(matches!(found.claim(&device, "web"), PoolDeviceState::Refused(RefusalKind::Consent, ..)));
+        assert_eq!(
+            lvm("installed=yes\nhere=hapair|hapair:pair\n").claim(&device, "pair"),
+            PoolDeviceState::Interrupted
+        );
         assert!(!lvm(&POOL_THERE.replace("aotz", "aot-")).pool().is_some_and(Volume::zeroes));
         assert_eq!(["0.00", "3.93", "100.00", ""].map(whole_percent), [0, 4, 100, 0]);
         let more = lvm(&format!(
@@ -259,11 +264,17 @@ mod tests {
     fn a_logical_volume_or_a_second_group_with_our_name_is_refused() {
         let device = Device::default();
         for text in ["logical=yes\n", "installed=yes\nelsewhere=/dev/sdb1\n"] {
-            assert!(matches!(lvm(text).claim(&device, "pair"), Claim::Refused(RefusalKind::Preflight, ..)), "{text}");
+            assert!(
+                matches!(lvm(text).claim(&device, "pair"), PoolDeviceState::Refused(RefusalKind::Preflight, ..)),
+                "{text}"
+            );
         }
-        assert_eq!(lvm("installed=yes\nhere=data|\n").claim(&device, "pair"), Claim::Free);
-        assert_eq!(lvm("installed=yes\nhere=|\n").claim(&device, "pair"), Claim::Free);
-        assert_eq!(lvm("installed=yes\nhere=|\n").claim(&Device { making: true, ..device }, "pair"), Claim::HalfMade);
+        assert_eq!(lvm("installed=yes\nhere=data|\n").claim(&device, "pair"), PoolDeviceState::Free);
+        assert_eq!(lvm("installed=yes\nhere=|\n").claim(&device, "pair"), PoolDeviceState::Free);
+        assert_eq!(
+            lvm("installed=yes\nhere=|\n").claim(&Device { making: true, ..device }, "pair"),
+            PoolDeviceState::Interrupted
+        );
     }
 
     #[test]

@@ -64,12 +64,12 @@ pub struct Sample {
 
 /// Converts to floating point. The precision lost above 2^53 is invisible in a graph.
 #[allow(clippy::cast_precision_loss)]
-pub fn real(number: u64) -> f64 {
+pub fn to_f64(number: u64) -> f64 {
     number as f64
 }
 
 /// Rounds to an integer; negative numbers become 0.
 #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-pub fn whole(number: f64) -> u64 {
+pub fn round_to_u64(number: f64) -> u64 {
     number.round() as u64
 }

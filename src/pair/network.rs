@@ -161,11 +161,11 @@ impl Configuration {
             };
             (format!("hapair does not add {bridge} to the configuration of {}: {why}", manager.name()), by_hand(&lines))
         })?;
-        Ok(self.lasting(manager, files))
+        Ok(self.persistent_edit(manager, files))
     }
 
     /// Builds the edit, adding a file that stops cloud-init from reverting it if necessary.
-    fn lasting(&self, manager: Manager, mut files: Files) -> Edit {
+    fn persistent_edit(&self, manager: Manager, mut files: Files) -> Edit {
         if files.keys().any(|path| path.contains("cloud-init")) && self.get("cloud-init").is_some() {
             files.insert(NO_CLOUD_INIT.0.to_owned(), NO_CLOUD_INIT.1.to_owned());
         }

@@ -16,7 +16,7 @@ pub const LAST_NODE: &str = "/var/lib/hapair/last-node";
 /// [`LAST_NODE`] is moved to this path before Corosync starts, so that the marker applies to one start only.
 pub const WAS_LAST_NODE: &str = "/run/hapair/was-last-node";
 /// Id prefix of the changes that a node makes to the fencing devices while it can't reach the witness.
-pub const CHANGES: &str = "hapair-without-witness";
+pub const CHANGE_ID_PREFIX: &str = "hapair-without-witness";
 
 /// To take over its peer's VMs, a node must fence the peer within this many seconds of their last contact.
 pub const LEASE_SECONDS: u64 = 210;

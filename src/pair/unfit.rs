@@ -45,7 +45,7 @@ fn kernel(release: &str) -> String {
 
 /// Corosync's configuration on a node, and whether its cluster was ever used.
 #[derive(Debug, Clone, Copy)]
-pub struct Messaging<'a> {
+pub struct CorosyncConfig<'a> {
     /// Name of the cluster; empty if there is no configuration.
     pub cluster: &'a str,
     /// Names of the cluster's nodes.
@@ -56,7 +56,7 @@ pub struct Messaging<'a> {
     pub resources: u64,
 }
 
-impl Messaging<'_> {
+impl CorosyncConfig<'_> {
     /// Whether the configuration extends beyond this machine. Debian's package configures a single-node ring on
     /// 127.0.0.1.
     pub fn is_a_cluster(&self) -> bool {
@@ -64,8 +64,8 @@ impl Messaging<'_> {
     }
 
     /// Whether the configuration has this cluster name and these nodes.
-    pub fn is(&self, cluster: &str, nodes: &[impl AsRef<str>]) -> bool {
-        self.cluster == cluster && same(self.nodes, nodes)
+    pub fn matches(&self, cluster: &str, nodes: &[impl AsRef<str>]) -> bool {
+        self.cluster == cluster && same_nodes(self.nodes, nodes)
     }
 
     /// A refusal if the node is already in use for another cluster.
@@ -76,7 +76,7 @@ impl Messaging<'_> {
                 format!("Corosync is configured for the cluster {} of {}", self.cluster, self.nodes.join(" and ")),
                 "use other machines; or, if that cluster is no longer needed, stop pacemaker and corosync on this node and remove /etc/corosync/corosync.conf and /var/lib/pacemaker/cib",
             );
-            return (!self.is(cluster, nodes)).then_some(refusal);
+            return (!self.matches(cluster, nodes)).then_some(refusal);
         }
         // The default single-node ring is in use if it has resources.
         (self.resources > 0).then(|| {
@@ -90,7 +90,7 @@ impl Messaging<'_> {
 }
 
 /// Whether both lists name the same nodes, in any order.
-pub fn same(theirs: &[String], ours: &[impl AsRef<str>]) -> bool {
+pub fn same_nodes(theirs: &[String], ours: &[impl AsRef<str>]) -> bool {
     theirs.len() == ours.len() && ours.iter().all(|name| theirs.iter().any(|it| it == name.as_ref()))
 }
 
@@ -108,7 +108,7 @@ mod tests {
 
     fn judged(cluster: &str, nodes: &str, addresses: &str, resources: u64) -> Option<String> {
         let (nodes, addresses) = (words(nodes), words(addresses));
-        let found = Messaging { cluster, nodes: &nodes, addresses: &addresses, resources };
+        let found = CorosyncConfig { cluster, nodes: &nodes, addresses: &addresses, resources };
         found.foreign("pair", &["node1", "node2"]).map(|refusal| refusal.what)
     }
 

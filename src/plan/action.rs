@@ -77,8 +77,8 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 pub use self::kinds::Action;
-pub use self::probe::{Memory, ProbeOutputs};
-use self::undoing::Undoing;
+pub use self::probe::{JournalFacts, ProbeOutputs};
+use self::undoing::UndoContext;
 use crate::change::Change;
 use crate::features::backup::action as backup_job;
 use crate::features::witness::action as witness;
@@ -133,7 +133,7 @@ impl State {
 
     /// Makes `hapair check` report a refusal under this check, unless the refusal is about missing consent.
     #[must_use]
-    pub fn under(self, check: &'static str) -> State {
+    pub fn under_check(self, check: &'static str) -> State {
         match self {
             State::Refused(refusal) if refusal.kind != RefusalKind::Consent => {
                 State::Refused(Refusal { check, ..refusal })
@@ -154,13 +154,13 @@ impl State {
 
 /// A write command and the node that it runs on.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Order {
+pub struct WriteCommand {
     pub at: At,
     /// The command must exit with 0.
     pub cmd: Cmd,
 }
 
-impl Order {
+impl WriteCommand {
     pub fn new(at: At, cmd: Cmd) -> Self {
         Self { at, cmd }
     }
@@ -174,7 +174,7 @@ impl Order {
 /// A value that only a node can supply, and only once its step is reached. Write commands that are generated earlier
 /// contain a placeholder for the value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Told {
+pub struct NodeValue {
     /// The placeholder: an argument or the whole standard input of a write command.
     pub text: String,
     /// The node that supplies the value.
@@ -187,9 +187,9 @@ pub struct Told {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ByHand {
     /// The write commands, identical to those of an install.
-    pub orders: Vec<Order>,
+    pub orders: Vec<WriteCommand>,
     /// The placeholders in `orders` for values that the nodes will supply.
-    pub told: Vec<Told>,
+    pub told: Vec<NodeValue>,
     /// A decision that hapair would make from its reads, and that the person who runs the script has to make instead.
     pub decide: Option<String>,
 }
@@ -197,15 +197,15 @@ pub struct ByHand {
 impl ByHand {
     /// Collects the write commands that an action generates for `at` when its reads return `outputs`. `told` lists the
     /// placeholders that `outputs` contains.
-    pub fn when(action: &dyn Act, at: At, outputs: [Vec<Output>; 2], told: Vec<Told>) -> Result<Self> {
+    pub fn when(action: &dyn Act, at: At, outputs: [Vec<Output>; 2], told: Vec<NodeValue>) -> Result<Self> {
         let [first, second] = outputs;
         let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
-        Ok(Self { orders: action.orders(at, &seen)?, told, decide: None })
+        Ok(Self { orders: action.writes(at, &seen)?, told, decide: None })
     }
 }
 
 /// The output of a read that prints this text, for [`ByHand::when`].
-pub(crate) fn says(text: impl Into<Vec<u8>>) -> Output {
+pub(crate) fn output_of(text: impl Into<Vec<u8>>) -> Output {
     Output { stdout: text.into(), ..Output::default() }
 }
 
@@ -246,20 +246,20 @@ pub trait Act {
     /// Whether the reads test that something else responds (a BMC, the peer's sshd), so that [`Act::judge`] interprets
     /// a timeout ([`crate::node::Output::LATE`]) itself. For any other action a timeout leaves the state unknown, and
     /// the action is not evaluated.
-    fn judges_silence(&self) -> bool {
+    fn evaluates_timeouts(&self) -> bool {
         false
     }
 
     /// Evaluates the current state. Must be pure: the same outputs give the same state. With [`Scope::Node`], `at` is
     /// the action's node; with [`Scope::Pair`], `at` is the first node.
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State;
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State;
 
     /// The write commands that make the missing changes, in order. Called only after [`State::Drift`]. Empty for an
     /// action that only checks or waits.
     ///
     /// # Errors
     /// When the commands can't be derived from the outputs in `seen`.
-    fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         Ok(Vec::new())
     }
 
@@ -268,19 +268,19 @@ pub trait Act {
     /// # Errors
     /// When the commands can't be determined without querying a node.
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        Ok(ByHand { orders: self.orders(at, &ProbeOutputs::NOTHING)?, ..ByHand::default() })
+        Ok(ByHand { orders: self.writes(at, &ProbeOutputs::NOTHING)?, ..ByHand::default() })
     }
 
     /// A cheap read on one node that fails as long as the end state ([`Act::settle`]) can't have been reached. The
     /// engine polls this read between two full checks, which leaves the CPU of a freshly booted node to its own
     /// startup. An action of [`Scope::Node`] reads its own node.
-    fn sign(&self) -> Option<(At, Cmd)> {
+    fn readiness_probe(&self) -> Option<(At, Cmd)> {
         None
     }
 
     /// Whether each round of writes does only part of the work. The engine then calls [`Act::orders`] again until
     /// nothing is missing.
-    fn in_parts(&self) -> bool {
+    fn is_incremental(&self) -> bool {
         false
     }
 
@@ -297,7 +297,7 @@ pub trait Act {
     }
 
     /// Whether the wait may take hours and needs no lock on the pair, so that other runs may work in the meantime.
-    fn goes_on_alone(&self) -> bool {
+    fn waits_without_lock(&self) -> bool {
         false
     }
 
@@ -320,7 +320,7 @@ pub trait Act {
     /// The commands that undo the action on a node, in order. Empty if undoing is impossible, unnecessary or left to
     /// another action. The lists for both nodes must have the same length. Each command first checks whether there is
     /// anything to undo.
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<command::Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<command::Command> {
         Vec::new()
     }
 
@@ -331,7 +331,7 @@ pub trait Act {
     }
 
     /// What remains when everything has been undone, as a sentence.
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         None
     }
 

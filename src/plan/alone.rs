@@ -28,7 +28,7 @@ fn runs_alone(step: &str) -> bool {
 }
 
 /// Forces a new DRBD volume to `UpToDate`. Refuses a volume that has ever contained data.
-const FIRST_USE: &str = r#"
+const FORCE_FIRST_USE: &str = r#"
 case $(drbdadm get-gi "$1" </dev/null) in 0000000000000004:*) ;; *) echo "$1 has been in use before: nothing was done" >&2; exit 1 ;; esac
 drbdadm primary --force "$1" || exit
 for _ in $(seq 60); do drbdadm secondary "$1" && exit; sleep 1; done
@@ -66,7 +66,12 @@ fn without_peer(mut action: Action, absent: At) -> Option<Action> {
         Action::Wait(it) => it.absent = Some(absent),
         Action::DrbdSync(it) => {
             let title = format!("declare the only copy of {} up to date", it.resource);
-            return Some(Action::Command(script(title, FIRST_USE, IS_USABLE, [&it.resource, &it.minor.to_string()])));
+            return Some(Action::Command(script(
+                title,
+                FORCE_FIRST_USE,
+                IS_USABLE,
+                [&it.resource, &it.minor.to_string()],
+            )));
         }
         Action::ImageImport(it) if it.local.is_empty() => unreachable(&mut it.source, it.on_second),
         Action::Cd(it) if !it.here => unreachable(&mut it.source, it.on_second),
@@ -79,7 +84,7 @@ fn without_peer(mut action: Action, absent: At) -> Option<Action> {
 /// The part of the install plan that applies the sections of [`changes_alone`]. This part neither reboots nor fences a node, and does not
 /// wait for a resync.
 #[must_use]
-pub fn daily_part(whole: &Plan) -> Plan {
+pub fn day_to_day_part(whole: &Plan) -> Plan {
     let mut plan = whole.clone();
     for step in plan.steps.iter_mut().filter(|step| !runs_alone(&step.step.id)) {
         step.actions.retain(|action| match action.any() {
@@ -128,7 +133,7 @@ pub fn defer(plan: &mut Plan, lost: At, name: &str, run: &str) -> bool {
 }
 
 /// Bans the VMs from the `lost` node until that node has caught up. Runs on the survivor, before the first change.
-pub fn hold(answers: &Answers, lost: At) -> Command {
+pub fn ban_until_caught_up(answers: &Answers, lost: At) -> Command {
     let (name, devices) = (answers.names()[lost], ids(&answers.fencing.method, answers.names()).join("|"));
     // The constraint uses a pattern so that it also covers VMs added later. The node's fencing devices are exempt.
     let constraint =

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 
 use crate::answers::FencingMethod;
-use crate::pair::facts::release::{older, release_title, release_value};
+use crate::pair::facts::release::{parse_legacy_release, release_title, release_value};
 use crate::plan::unique;
 
 /// Values by group and key, as in `paths.drbd_resource`.
@@ -40,7 +40,7 @@ pub struct Platform {
 
 /// A platform as written in its file. Missing values are inherited from the platform named in `like`.
 #[derive(Debug, Clone, Default, Deserialize)]
-struct Described {
+struct PlatformFile {
     id: String,
     title: String,
     os: String,
@@ -58,7 +58,7 @@ struct Described {
     groups: Groups,
 }
 
-impl Described {
+impl PlatformFile {
     /// Fills in missing keys from the file that this one overrides, because a user's copy made for an earlier hapair
     /// lacks the keys that were added since. `supports` is not copied, because omitting a key there is how a limit is
     /// lifted.
@@ -78,9 +78,9 @@ impl Platform {
     /// When a file can't be parsed, its `like` names an unknown platform, or a required value is neither set nor
     /// inherited.
     pub fn load(texts: &[(String, String)]) -> Result<Vec<Platform>> {
-        let mut described: BTreeMap<String, Described> = BTreeMap::new();
+        let mut described: BTreeMap<String, PlatformFile> = BTreeMap::new();
         for (name, text) in texts {
-            let mut platform: Described = serde_yaml::from_str(text).with_context(|| format!("steps/{name}"))?;
+            let mut platform: PlatformFile = serde_yaml::from_str(text).with_context(|| format!("steps/{name}"))?;
             let stem = name.rsplit('/').next().unwrap_or(name).trim_end_matches(".yaml");
             if stem != platform.id {
                 bail!("steps/{name}: its id is {}, so the file must be named {}.yaml", platform.id, platform.id);
@@ -109,7 +109,7 @@ impl Platform {
     /// The packages for a fencing method's devices, as written in the platform's file. SBD for a watchdog is not
     /// included: the watchdog step installs SBD after configuring it.
     pub fn fencing_packages(&self, method: &FencingMethod) -> &str {
-        let has_agent = method.single().iter().any(|level| matches!(level, FencingMethod::Agent { .. }));
+        let has_agent = method.individual_methods().iter().any(|level| matches!(level, FencingMethod::Agent { .. }));
         let name = if method.name() == "levels" && !has_agent { "ipmi" } else { method.name() };
         self.value("packages", &format!("fencing_{name}")).unwrap_or_default()
     }
@@ -168,8 +168,8 @@ impl Platform {
     }
 }
 
-fn resolve(id: &str, described: &BTreeMap<String, Described>) -> Result<Platform> {
-    let mut line: Vec<&Described> = Vec::new();
+fn resolve(id: &str, described: &BTreeMap<String, PlatformFile>) -> Result<Platform> {
+    let mut line: Vec<&PlatformFile> = Vec::new();
     let mut next = Some(id);
     while let Some(id) = next {
         if line.iter().any(|one| one.id == id) {
@@ -183,7 +183,7 @@ fn resolve(id: &str, described: &BTreeMap<String, Described>) -> Result<Platform
         next = one.like.as_deref();
     }
     let own = line[0];
-    let first = |get: fn(&Described) -> &Option<String>, key: &str| {
+    let first = |get: fn(&PlatformFile) -> &Option<String>, key: &str| {
         line.iter().find_map(|one| get(one).clone()).with_context(|| format!("it has no {key}"))
     };
     let mut groups = Groups::new();
@@ -222,11 +222,11 @@ fn resolve(id: &str, described: &BTreeMap<String, Described>) -> Result<Platform
 pub fn detect<'a>(os_release: &str, platforms: &'a [Platform]) -> Result<&'a Platform, String> {
     let os = release_value(os_release, "ID")
         .or_else(|| release_value(os_release, "DISTRIB_ID").map(|id| id.to_lowercase()))
-        .or_else(|| older(os_release).map(|(id, _, _)| id))
+        .or_else(|| parse_legacy_release(os_release).map(|(id, _, _)| id))
         .unwrap_or_default();
     let release = release_value(os_release, "VERSION_ID")
         .or_else(|| release_value(os_release, "DISTRIB_RELEASE"))
-        .or_else(|| older(os_release).map(|(_, release, _)| release))
+        .or_else(|| parse_legacy_release(os_release).map(|(_, release, _)| release))
         .unwrap_or_default();
     if let Some(found) = platforms.iter().find(|platform| platform.os == os && platform.release == release) {
         return Ok(found);

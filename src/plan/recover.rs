@@ -27,11 +27,18 @@ impl StepBuilder {
 
     /// Adds the function `name`, with `name_done` as its check.
     fn add(&mut self, at: At, title: impl Into<String>, name: &str, args: &[impl AsRef<str>]) {
-        self.add_within(900, at, title, name, args);
+        self.add_with_timeout(900, at, title, name, args);
     }
 
     /// Like `add`, with a timeout in seconds.
-    fn add_within(&mut self, timeout: u64, at: At, title: impl Into<String>, name: &str, args: &[impl AsRef<str>]) {
+    fn add_with_timeout(
+        &mut self,
+        timeout: u64,
+        at: At,
+        title: impl Into<String>,
+        name: &str,
+        args: &[impl AsRef<str>],
+    ) {
         let (run, check) = (call(self.library, name), call(self.library, &format!("{name}_done")));
         let command = Command { timeout, ..script(title, &run, &check, args.iter().map(AsRef::as_ref)) };
         let instances = At::BOTH.map(|node| (node == at).then(|| Action::Command(command.clone())));
@@ -56,14 +63,18 @@ fn call(library: &str, function: &str) -> String {
 }
 
 /// Whether a boot script promotes DRBD and mounts the file system, without the cluster.
-fn by_script(answers: &Answers) -> bool {
+fn is_started_by_script(answers: &Answers) -> bool {
     answers.storage.layout == Layout::Ocfs2 && answers.storage.start == Start::Script
 }
 
 /// The cluster resources that depend on a mirror.
-fn users(answers: &Answers, mirror: &Mirror) -> Vec<String> {
+fn dependent_resources(answers: &Answers, mirror: &Mirror) -> Vec<String> {
     let storage = ["drbd", "fs"].map(|kind| format!("{kind}-{}", mirror.resource));
-    storage.into_iter().filter(|_| mirror.shared && !by_script(answers)).chain(mirror.vms.iter().cloned()).collect()
+    storage
+        .into_iter()
+        .filter(|_| mirror.shared && !is_started_by_script(answers))
+        .chain(mirror.vms.iter().cloned())
+        .collect()
 }
 
 /// Whether the node `name` is in standby, so that it runs no resources.

@@ -47,7 +47,7 @@ pub(super) fn fence_before_copying(plan: &mut Plan) -> Result<()> {
         steps[stonith].actions.iter().position(is("fencing-device")).context("the step stonith checks no device")?;
     steps[stonith].actions.splice(devices..devices, switch);
 
-    steps[messaging].actions.insert(0, on_first(note("note that the second node joins", "joining")));
+    steps[messaging].actions.insert(0, on_first(set_single("note that the second node joins", "joining")));
     steps[sync..=boot].rotate_left(1);
     for (number, action) in steps.iter_mut().flat_map(|step| (1..).zip(&mut step.actions)) {
         action.id = format!("{number}-{}", action.any().map_or("", Action::kind));
@@ -57,11 +57,11 @@ pub(super) fn fence_before_copying(plan: &mut Plan) -> Result<()> {
 
 /// The last action of a join.
 pub fn joined() -> PlannedAction {
-    on_first(note("note that the second node has joined", ""))
+    on_first(set_single("note that the second node has joined", ""))
 }
 
 /// Sets `single` in the node's record.
-fn note(title: &str, value: &str) -> Command {
+fn set_single(title: &str, value: &str) -> Command {
     const SET: &str = r#"cd /var/lib/hapair && umask 077 && sed "s/^single=.*/single=$1/" record >record.new && sync record.new &&
         mv record.new record && sync ."#;
     script(title, SET, r#"grep -qx "single=$1" /var/lib/hapair/record"#, [value])

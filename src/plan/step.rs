@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use include_dir::{Dir, include_dir};
 use serde::{Deserialize, Serialize};
 
-use self::when::{Choices, When, holds};
+use self::when::{Choices, When, is_met};
 use crate::plan::action::entry::Entry;
 
 pub(super) static EMBEDDED: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/steps");
@@ -117,7 +117,7 @@ impl Catalog {
 
     /// The actions of a step while a new machine replaces a node; see [`Entry::on_rejoin`].
     pub fn rejoin_actions<'a>(&'a self, step: &'a Step, choices: &Choices) -> Vec<&'a Entry> {
-        let all = self.steps.iter().filter(|step| holds(&step.when, choices)).flat_map(|step| &step.actions);
+        let all = self.steps.iter().filter(|step| is_met(&step.when, choices)).flat_map(|step| &step.actions);
         let moved = all.filter(|entry| entry.on_rejoin.as_ref() == Some(&step.id));
         moved.chain(step.actions.iter().filter(|entry| entry.on_rejoin.is_none())).collect()
     }

@@ -64,13 +64,13 @@ impl Templates {
         tera.autoescape_on(vec![".xml.tera", ".html.tera"]);
         tera.register_filter("attribute", |text: &str, _: Kwargs, _: &State<'_>| attribute(text));
         tera.register_filter("drbd_word", |text: &str, named: Kwargs, _: &State<'_>| -> TeraResult<String> {
-            Ok(word::word(text, named.must_get("dialect")?).into_owned())
+            Ok(word::quote_if_needed(text, named.must_get("dialect")?).into_owned())
         });
         tera.register_filter("drbd_rate", |kib: u64, named: Kwargs, _: &State<'_>| -> TeraResult<u64> {
             Ok(kib.min(word::highest_rate(named.must_get("dialect")?)))
         });
         tera.add_raw_templates(sources.iter().map(|(name, text)| (name.as_str(), text.as_str())))
-            .map_err(|error| anyhow!("a template can't be read: {}", words(error)))?;
+            .map_err(|error| anyhow!("a template can't be read: {}", error_line(error)))?;
         Ok(Self { tera, plain: Tera::new(), sources })
     }
 
@@ -79,15 +79,15 @@ impl Templates {
     /// # Errors
     /// When there is no such template, or it uses an undefined variable.
     pub fn render(&self, name: &str, values: &Value) -> Result<String> {
-        self.fill(name, &Variables::new(values)?)
+        self.render_with(name, &Variables::new(values)?)
     }
 
     /// Like [`Templates::render`], for rendering several templates with the same variables.
-    pub fn fill(&self, name: &str, variables: &Variables) -> Result<String> {
+    pub fn render_with(&self, name: &str, variables: &Variables) -> Result<String> {
         if !self.tera.contains_template(name) {
             return Err(anyhow!("there is no template {name}"));
         }
-        self.tera.render(name, &variables.0).map_err(|error| anyhow!("template {name}: {}", words(error)))
+        self.tera.render(name, &variables.0).map_err(|error| anyhow!("template {name}: {}", error_line(error)))
     }
 
     /// Renders a short text from a step. Fails if the text uses an undefined variable.
@@ -95,7 +95,7 @@ impl Templates {
         if !text.contains("{{") && !text.contains("{%") {
             return Ok(text.to_owned());
         }
-        self.plain.render_str(text, &variables.0, false).map_err(|error| anyhow!("{text:?}: {}", words(error)))
+        self.plain.render_str(text, &variables.0, false).map_err(|error| anyhow!("{text:?}: {}", error_line(error)))
     }
 
     /// The templates' names and texts, for the plan's hash.
@@ -123,7 +123,7 @@ fn collect(dir: &Dir<'_>, into: &mut Vec<(String, String)>) -> Result<()> {
 }
 
 /// The error and its causes on one line.
-fn words(error: tera::Error) -> String {
+fn error_line(error: tera::Error) -> String {
     format!("{:#}", anyhow::Error::new(error))
 }
 

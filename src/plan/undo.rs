@@ -4,17 +4,17 @@
 //! again. The same engine and journal therefore serve both plans, and a killed `undo` resumes like a killed install.
 
 use crate::node::At;
-use crate::plan::action::command::{Command, nothing, script};
-use crate::plan::action::undoing::{Begun, Known, Undoing};
+use crate::plan::action::command::{Command, no_op, script};
+use crate::plan::action::undoing::{StartedAction, UndoContext, UndoFacts};
 use crate::plan::action::{Action, Scope};
 use crate::plan::step::{Step, Target};
 use crate::plan::{Plan, PlannedAction, PlannedStep, lowercase_first, unique};
 
 /// The state of a pair after the whole plan has run. Used to explain how a step is undone without querying a node.
-pub fn as_installed(plan: &Plan, names: &[String; 2]) -> Known {
+pub fn as_installed(plan: &Plan, names: &[String; 2]) -> UndoFacts {
     let begun = plan.steps.iter().flat_map(|step| {
         step.actions.iter().flat_map(move |action| {
-            action.each().map(move |(at, instance)| Begun {
+            action.each().map(move |(at, instance)| StartedAction {
                 step: step.step.id.clone(),
                 title: instance.title(),
                 node: (!action.is_pair()).then(|| names[at].clone()),
@@ -22,7 +22,11 @@ pub fn as_installed(plan: &Plan, names: &[String; 2]) -> Known {
         })
     });
     // The explanation does not depend on the actual keys.
-    Known { public_keys: At::BOTH.map(|_| Some("the key".to_owned())), begun: begun.collect(), ..Known::default() }
+    UndoFacts {
+        public_keys: At::BOTH.map(|_| Some("the key".to_owned())),
+        begun: begun.collect(),
+        ..UndoFacts::default()
+    }
 }
 
 /// The plan of an `undo`, and what it leaves behind.
@@ -35,7 +39,7 @@ pub struct Undo {
 }
 
 /// Plans to undo the steps from the last one back to `until`, inclusive. Without `until`, all steps are undone.
-pub fn plan(plan: &Plan, until: Option<&str>, names: &[String; 2], known: &Known) -> Undo {
+pub fn plan(plan: &Plan, until: Option<&str>, names: &[String; 2], known: &UndoFacts) -> Undo {
     let first = until.and_then(|id| plan.steps.iter().position(|step| step.step.id == id)).unwrap_or(0);
     let forms_cluster =
         |step: &PlannedStep| step.actions.iter().any(|action| matches!(action.any(), Some(Action::Ring(_))));
@@ -47,7 +51,7 @@ pub fn plan(plan: &Plan, until: Option<&str>, names: &[String; 2], known: &Known
     };
     let mut steps = Vec::new();
     let all = plan.steps[first..].iter().flat_map(|step| &step.actions);
-    let left = unique(all.filter_map(|action| action.any()?.left()));
+    let left = unique(all.filter_map(|action| action.any()?.left_after_undo()));
     // If several steps ensure the same state (a connected DRBD, for example), that state is undone with the earliest of
     // those steps.
     let mut seen: Vec<[Option<Command>; 2]> = Vec::new();
@@ -73,7 +77,7 @@ pub fn plan(plan: &Plan, until: Option<&str>, names: &[String; 2], known: &Known
             .map(|(index, commands)| planned(index + 1, commands))
             .collect();
         if !actions.is_empty() {
-            steps.push(PlannedStep { step: undone(&step.step), skipped: None, actions });
+            steps.push(PlannedStep { step: undo_step(&step.step), skipped: None, actions });
         }
     }
     steps.reverse();
@@ -85,7 +89,7 @@ pub fn plan(plan: &Plan, until: Option<&str>, names: &[String; 2], known: &Known
 }
 
 /// The step as part of an `undo`, with the same id.
-fn undone(step: &Step) -> Step {
+fn undo_step(step: &Step) -> Step {
     Step {
         title: format!("Undo: {}", lowercase_first(&step.title)),
         warnings: Vec::new(),
@@ -103,14 +107,14 @@ fn commands(
     step: &PlannedStep,
     action: &PlannedAction,
     names: &[String; 2],
-    known: &Known,
+    known: &UndoFacts,
     cluster_stays: bool,
 ) -> Vec<[Option<Command>; 2]> {
     let [first, second] = At::BOTH.map(|at| {
         let Some(instance) = action.on(at) else { return Vec::new() };
         let node = (!action.is_pair()).then(|| names[at].clone());
-        let begun = known.begun.contains(&Begun { step: step.step.id.clone(), title: instance.title(), node });
-        instance.undo(at, &Undoing { begun, cluster_stays, known })
+        let begun = known.begun.contains(&StartedAction { step: step.step.id.clone(), title: instance.title(), node });
+        instance.undo(at, &UndoContext { begun, cluster_stays, known })
     });
     if action.on(At::Second).is_none() {
         return first.into_iter().map(|command| [Some(command), None]).collect();
@@ -122,7 +126,7 @@ fn commands(
             Scope::Node => [Some(first), Some(second)],
             Scope::Pair if known.cluster_on_second => {
                 let second = Command { scope: Scope::Node, ..second };
-                [Some(nothing(second.title.clone())), Some(second)]
+                [Some(no_op(second.title.clone())), Some(second)]
             }
             Scope::Pair => [Some(first), None],
         })

@@ -18,7 +18,7 @@ use crate::plan::operation::{Invocation, run_id};
 use crate::plan::variables::mirror;
 
 pub use disk::is_label;
-pub use gone::{disk_is_gone, disk_is_there};
+pub use gone::{delete_disk_plan, disk_exists_query};
 
 /// For `--ignore`: the check that keeps space in the pool free.
 pub const POOL_RESERVE: &str = "pool-reserve";
@@ -241,7 +241,7 @@ impl VmState<'_> {
         match self.view.node(target) {
             Some(node) if node.is_ready() && !node.standby && !node.maintenance => {}
             node => {
-                let how = node.map_or("not in the cluster", |node| node.word());
+                let how = node.map_or("not in the cluster", |node| node.state_label());
                 return refuse(format!("{target} can't take a VM now: it is {how}"), "`hapair status` says what to do");
             }
         }

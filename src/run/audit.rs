@@ -85,20 +85,20 @@ impl Run {
 }
 
 impl Entry {
-    fn order(&self) -> Cmd {
+    fn append_command(&self) -> Cmd {
         let json = serde_json::to_vec(self).unwrap_or_default();
         Cmd::write_sh(APPEND, [""; 0]).stdin(json).timeout(TIMEOUT)
     }
 
     /// Adds the entry to the log of the node that this process runs on.
     pub fn write_here(&self) {
-        let order = self.order();
+        let order = self.append_command();
         Process::new(order.argv).output_with(&order.stdin);
     }
 
     /// Ignores a node that can't store the entry, because the run may be the one that repairs that node.
     fn write_to<'a>(&self, nodes: impl Iterator<Item = &'a Node>) {
-        let order = &self.order();
+        let order = &self.append_command();
         std::thread::scope(|scope| {
             for node in nodes {
                 scope.spawn(move || node.exec(order));

@@ -16,26 +16,26 @@ pub struct Cancel {
 impl Cancel {
     /// Installs handlers that count Ctrl-C and SIGTERM. The second signal ends the process with exit code 130.
     pub fn listen() -> anyhow::Result<Self> {
-        Self::listen_and(|| {})
+        Self::listen_with_exit_hook(|| {})
     }
 
     /// Like [`Cancel::listen`]; `last` runs right before the second press ends the process.
-    pub fn listen_and(last: impl Fn() + Send + 'static) -> anyhow::Result<Self> {
-        Self::begin(false, last)
+    pub fn listen_with_exit_hook(last: impl Fn() + Send + 'static) -> anyhow::Result<Self> {
+        Self::install_handlers(false, last)
     }
 
     /// Like [`Cancel::listen`], but the first press ends the process until [`Cancel::patient`] is called. For the phase
     /// in which nothing has been changed yet.
-    pub fn listen_at_once() -> anyhow::Result<Self> {
-        Self::begin(true, || {})
+    pub fn listen_with_immediate_exit() -> anyhow::Result<Self> {
+        Self::install_handlers(true, || {})
     }
 
     /// After this call, the first press lets the current action finish.
-    pub fn patient(&self) {
+    pub fn enable_graceful_stop(&self) {
         self.at_once.store(false, Ordering::SeqCst);
     }
 
-    fn begin(at_once: bool, last: impl Fn() + Send + 'static) -> anyhow::Result<Self> {
+    fn install_handlers(at_once: bool, last: impl Fn() + Send + 'static) -> anyhow::Result<Self> {
         let cancel = Self { at_once: Arc::new(AtomicBool::new(at_once)), ..Self::default() };
         let counted = cancel.clone();
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;

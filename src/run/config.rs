@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use self::proposal::Stale;
 use self::revision::{FileVersion, Revision};
-use crate::answers::Reach;
+use crate::answers::Connection;
 use crate::answers::design::Design;
 use crate::answers::document::Document;
 use crate::answers::load::Secrets;
@@ -51,7 +51,7 @@ impl Source {
 }
 
 /// A file to write next to the answers file: name and content.
-pub type Beside = (String, String);
+pub type CompanionFile = (String, String);
 
 /// The input from which a command's answers were built.
 #[derive(Debug, Clone)]
@@ -68,21 +68,21 @@ pub struct Config {
     /// Set if the answers file lacks changes that the pair has.
     pub(super) stale: Option<Arc<Stale>>,
     /// Logins that replace the ones in the answers, which were written for another machine.
-    pub(super) logins: Option<[Reach; 2]>,
+    pub(super) logins: Option<[Connection; 2]>,
     pub(super) secrets: Secrets,
     /// Whether other users can read the answers file.
     pub(super) is_open: bool,
     /// The design of the installed pair; `None` for a new pair.
     pub(super) installed: Option<Design>,
     /// Files that an edit has added.
-    pub(super) beside: Vec<Beside>,
+    pub(super) beside: Vec<CompanionFile>,
     /// Shared by all edits of these answers, since one command may store several edits.
-    pub(super) known: Arc<Mutex<Known>>,
+    pub(super) known: Arc<Mutex<LastSeen>>,
 }
 
 /// The revision and the answers file that a command last read or wrote.
 #[derive(Debug, Default)]
-pub(super) struct Known {
+pub(super) struct LastSeen {
     pub(super) head: Option<Revision>,
     /// Whether a node lacks the `head` revision.
     pub(super) is_behind: bool,
@@ -94,20 +94,20 @@ pub(super) struct Known {
 impl Config {
     /// The pair's latest revision; `None` if the pair stores none yet, or was not queried.
     pub fn head(&self) -> Option<Revision> {
-        self.known().head.clone()
+        self.last_seen().head.clone()
     }
 
     /// The node that did not answer when the pair's revisions were read from its peer.
-    pub fn silent(&self) -> Option<At> {
-        self.known().silent
+    pub fn unresponsive_node(&self) -> Option<At> {
+        self.last_seen().silent
     }
 
     /// Whether the answers come from the pair rather than from a file.
-    pub(super) fn is_pairs(&self) -> bool {
+    pub(super) fn is_from_pair(&self) -> bool {
         self.source.file().is_none() || self.stale.is_some()
     }
 
-    pub(super) fn known(&self) -> MutexGuard<'_, Known> {
+    pub(super) fn last_seen(&self) -> MutexGuard<'_, LastSeen> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

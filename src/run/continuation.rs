@@ -24,13 +24,14 @@ systemctl enable "$1"
 sync"#;
 
 /// The command that installs the unit.
-pub fn order(unit: &str) -> Cmd {
+pub fn install_command(unit: &str) -> Cmd {
     Cmd::write_sh(INSTALL, [UNIT]).stdin(unit)
 }
 
 /// Tests for a unit that was installed for a reboot that never happened, because the run was killed first or the reboot
 /// command failed. A unit that has run has removed itself.
-const LEFT: &str = r#"[ -e "/etc/systemd/system/$1" ] || [ -L "/etc/systemd/system/multi-user.target.wants/$1" ]"#;
+const HAS_LEFTOVER_UNIT: &str =
+    r#"[ -e "/etc/systemd/system/$1" ] || [ -L "/etc/systemd/system/multi-user.target.wants/$1" ]"#;
 
 const REMOVE: &str = r#"set -eu
 rm -f "/etc/systemd/system/$1" "/etc/systemd/system/multi-user.target.wants/$1"
@@ -39,8 +40,8 @@ systemctl daemon-reload"#;
 
 /// Removes a unit that an earlier run left behind, so that the next boot, whatever its reason, does not install
 /// anything. Returns whether there was such a unit.
-pub fn forget(node: &Node) -> Result<bool, Failure> {
-    let left = node.exec(&Cmd::read_sh(LEFT, [UNIT])).map_err(|lost| unreachable(&node.name, &lost))?;
+pub fn remove_unit(node: &Node) -> Result<bool, Failure> {
+    let left = node.exec(&Cmd::read_sh(HAS_LEFTOVER_UNIT, [UNIT])).map_err(|lost| unreachable(&node.name, &lost))?;
     if !left.ok() {
         return Ok(false);
     }
@@ -54,7 +55,7 @@ pub fn forget(node: &Node) -> Result<bool, Failure> {
 
 /// How often a run may continue automatically: after the reboot into Xen, after the fencing test has powered off this
 /// node, and after this node has lost the fencing race when the link was cut.
-const TIMES: u32 = 3;
+const MAX_CONTINUATIONS: u32 = 3;
 
 /// Environment variable that says how often the run has continued already.
 const COUNT: &str = "HAPAIR_CONTINUED";
@@ -68,7 +69,7 @@ pub fn unit() -> Result<String> {
     let program = installed(std::env::current_exe().context("the path of this program")?);
     let folder = std::env::current_dir().context("the working directory of this program")?;
     let times = 1 + std::env::var(COUNT).ok().and_then(|count| count.parse().ok()).unwrap_or(0);
-    let last = times >= TIMES;
+    let last = times >= MAX_CONTINUATIONS;
     let words: Vec<OsString> =
         std::env::args_os().skip(1).filter(|word| !last || word != "--continue-after-reboot").collect();
     let kept = ["HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME", "HAPAIR_LAB", "HAPAIR_ANSWERS"];

@@ -128,7 +128,7 @@ fn curl(download: &Download, part: &Path, headers: &Path) -> Result<Output> {
         }
         bar.set_position(size(part));
     };
-    let output = ticker::during(Duration::from_millis(250), show, || interactive::here("curl", &words));
+    let output = ticker::during(Duration::from_millis(250), show, || interactive::run_local("curl", &words));
     bar.finish_and_clear();
     Ok(output.map_err(|error| {
         refused(None, format!("curl can't be started here: {error}"), "install it: apt install curl")

@@ -6,22 +6,22 @@
 
 mod apply;
 mod batch;
-mod look;
+mod query;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use crate::exit;
-use crate::node::{At, Cmd, Lost, Pair};
+use crate::node::{At, Cmd, Pair, TransportError};
 use crate::pair::refusal::RefusalKind;
-use crate::plan::action::{Memory, State};
+use crate::plan::action::{JournalFacts, State};
 use crate::plan::step::Target;
 use crate::plan::{Plan, PlannedAction, PlannedStep};
 use crate::run::cancel::Cancel;
 use crate::run::event::{Event, Sink};
 use crate::run::failure::Failure;
 
-pub use look::{Judged, Looked, judge, look};
+pub use query::{EvaluatedAction, QueryResults, evaluate, query};
 
 /// How a run ended without a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,7 +74,7 @@ pub struct Engine<'a> {
     /// The write command that makes the run continue automatically after the `local` node reboots.
     pub continuation: Option<Cmd>,
     /// Information from earlier runs that the actions need.
-    pub memory: Mutex<Memory>,
+    pub memory: Mutex<JournalFacts>,
 }
 
 /// Why an action was not completed.
@@ -131,7 +131,7 @@ impl<'a> Engine<'a> {
             locks: None,
             local: None,
             continuation: None,
-            memory: Mutex::new(Memory::default()),
+            memory: Mutex::new(JournalFacts::default()),
         }
     }
 
@@ -158,9 +158,9 @@ impl<'a> Engine<'a> {
     ///
     /// # Errors
     /// The [`Failure`] with which the run would end before its first change. The failure is not sent to the sink.
-    pub fn refuse(&self, plan: &Plan) -> Result<(), Box<Failure>> {
+    pub fn check_only(&self, plan: &Plan) -> Result<(), Box<Failure>> {
         let steps: Vec<&PlannedStep> = plan.steps.iter().collect();
-        match self.look(None, &actions_of(&steps)).and_then(|looked| self.refusals(&steps, &looked)) {
+        match self.query(None, &actions_of(&steps)).and_then(|looked| self.check_refusals(&steps, &looked)) {
             Err(Stop::Failed(failure)) => Err(failure),
             _ => Ok(()),
         }
@@ -180,15 +180,15 @@ impl<'a> Engine<'a> {
                 .map_err(|failure| if failure.resume.is_some() { failure.into() } else { retry(failure.into()) })
         };
         self.locks.filter(|locks| locks.are_taken_first()).map_or(Ok(()), take)?;
-        let mut looked = self.look(None, &all).map_err(retry)?;
-        let satisfied = self.refusals(steps, &looked).map_err(retry)?;
+        let mut looked = self.query(None, &all).map_err(retry)?;
+        let satisfied = self.check_refusals(steps, &looked).map_err(retry)?;
         if let Some(locks) = self.locks.filter(|locks| !satisfied && !locks.are_taken_first()) {
             take(locks)?;
             // Another run may have changed something before the locks were taken, so check again. Actions that continue
             // without the locks can't rely on that check anyway.
-            if !all.iter().flat_map(|action| action.each()).all(|(_, action)| action.goes_on_alone()) {
-                looked = self.look(None, &all)?;
-                self.refusals(steps, &looked)?;
+            if !all.iter().flat_map(|action| action.each()).all(|(_, action)| action.waits_without_lock()) {
+                looked = self.query(None, &all)?;
+                self.check_refusals(steps, &looked)?;
             }
         }
         let mut ahead = looked.by_step(steps);
@@ -197,10 +197,10 @@ impl<'a> Engine<'a> {
         for (index, step) in steps.iter().enumerate() {
             if let Some(why) = &step.skipped {
                 ahead.pop_front();
-                self.say(&Event::StepSkipped { step: step.step.id.clone(), why: why.clone() })?;
+                self.report(&Event::StepSkipped { step: step.step.id.clone(), why: why.clone() })?;
                 continue;
             }
-            self.say(&Event::StepStarted {
+            self.report(&Event::StepStarted {
                 step: step.step.id.clone(),
                 title: step.step.title.clone(),
                 number: index + 1,
@@ -210,7 +210,7 @@ impl<'a> Engine<'a> {
             let began = Instant::now();
             if ahead.is_empty() {
                 let next = checked_together(steps, &was_done, index);
-                ahead = self.look(Some(step), &actions_of(next))?.by_step(next);
+                ahead = self.query(Some(step), &actions_of(next))?.by_step(next);
             }
             let count = self.step(step, &ahead[0])?;
             ahead.pop_front();
@@ -219,7 +219,7 @@ impl<'a> Engine<'a> {
                 ahead.clear();
             }
             changed += count;
-            self.say(&Event::StepDone {
+            self.report(&Event::StepDone {
                 step: step.step.id.clone(),
                 changed: count > 0,
                 seconds: began.elapsed().as_secs_f64(),
@@ -231,12 +231,12 @@ impl<'a> Engine<'a> {
         Ok(changed)
     }
 
-    fn is_done(&self, step: &PlannedStep, seen: &Looked) -> bool {
-        seen.judged([step], &self.lasting()).iter().all(|judged| judged.state == State::Satisfied)
+    fn is_done(&self, step: &PlannedStep, seen: &QueryResults) -> bool {
+        seen.evaluated([step], &self.memory_without_boot_ids()).iter().all(|judged| judged.state == State::Satisfied)
     }
 
     /// Runs a step, and returns how many of its actions changed something.
-    fn step(&self, step: &PlannedStep, seen: &Looked) -> Result<usize, Stop> {
+    fn step(&self, step: &PlannedStep, seen: &QueryResults) -> Result<usize, Stop> {
         if self.is_done(step, seen) {
             return Ok(0);
         }
@@ -248,7 +248,7 @@ impl<'a> Engine<'a> {
                 // it.
                 for part in step.actions.chunk_by(|action, next| !action.is_pair() && !next.is_pair()) {
                     if part[0].is_pair() {
-                        let one = self.look(Some(step), &[&part[0]])?;
+                        let one = self.query(Some(step), &[&part[0]])?;
                         changed += self.on_both(step, &part[0], &one)?;
                         continue;
                     }
@@ -256,8 +256,8 @@ impl<'a> Engine<'a> {
                     for at in self.local.map_or(At::BOTH, |at| [at.peer(), at]) {
                         let mut here = 0;
                         for action in part {
-                            let one = self.look(Some(step), &[action])?;
-                            here += self.instance(step, action, at, &one)?;
+                            let one = self.query(Some(step), &[action])?;
+                            here += self.apply_action(step, action, at, &one)?;
                         }
                         if here > 0 && self.pair.absent().is_none() {
                             self.until_healthy(step, at)?;
@@ -270,15 +270,15 @@ impl<'a> Engine<'a> {
         Ok(changed)
     }
 
-    fn on_both(&self, step: &PlannedStep, action: &PlannedAction, seen: &Looked) -> Result<usize, Stop> {
-        wherever_it_runs(action, |at| self.instance(step, action, at, seen))
+    fn on_both(&self, step: &PlannedStep, action: &PlannedAction, seen: &QueryResults) -> Result<usize, Stop> {
+        wherever_it_runs(action, |at| self.apply_action(step, action, at, seen))
     }
 
     /// Reports all refusals together, before the first change. Returns whether everything is already satisfied.
-    fn refusals(&self, steps: &[&PlannedStep], looked: &Looked) -> Result<bool, Stop> {
-        let judged = looked.judged(steps.iter().copied(), &self.lasting());
+    fn check_refusals(&self, steps: &[&PlannedStep], looked: &QueryResults) -> Result<bool, Stop> {
+        let judged = looked.evaluated(steps.iter().copied(), &self.memory_without_boot_ids());
         let satisfied = judged.iter().all(|judged| judged.state == State::Satisfied);
-        let mut refused = judged.into_iter().filter_map(|Judged { step, action, at, state }| match state {
+        let mut refused = judged.into_iter().filter_map(|EvaluatedAction { step, action, at, state }| match state {
             State::Refused(refusal) if refusal.kind != RefusalKind::Failed => {
                 Some(self.refused(step, action, at, refusal))
             }
@@ -298,17 +298,17 @@ impl<'a> Engine<'a> {
         Err(first.into())
     }
 
-    fn known(&self) -> MutexGuard<'_, Memory> {
+    fn lock_memory(&self) -> MutexGuard<'_, JournalFacts> {
         self.memory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn memory(&self) -> Memory {
-        self.known().clone()
+    fn memory(&self) -> JournalFacts {
+        self.lock_memory().clone()
     }
 
     /// The memory without the boot ids, which matter only to the action that requested a reboot.
-    fn lasting(&self) -> Memory {
-        Memory { boot_before: [None, None], ..self.memory() }
+    fn memory_without_boot_ids(&self) -> JournalFacts {
+        JournalFacts { boot_before: [None, None], ..self.memory() }
     }
 
     fn name(&self, action: &PlannedAction, at: At) -> Option<String> {
@@ -320,40 +320,49 @@ impl<'a> Engine<'a> {
         self.sink.lock().unwrap_or_else(PoisonError::into_inner).event(event)
     }
 
-    fn say(&self, event: &Event) -> Result<(), Stop> {
+    fn report(&self, event: &Event) -> Result<(), Stop> {
         self.emit(event).map_err(|error| {
             let next = "free some space on the disk, or make the state folder writable";
-            self.ended(exit::STEP_FAILED, None, None, format!("{error:#}"), next).into()
+            self.run_failure(exit::STEP_FAILED, None, None, format!("{error:#}"), next).into()
         })
     }
 
     /// Ends the run after Ctrl-C; `step` is where it continues.
     fn interrupted<T>(&self, step: &PlannedStep) -> Result<T, Stop> {
-        self.say(&Event::Interrupted { step: step.step.id.clone(), resume: self.resume.clone() })?;
+        self.report(&Event::Interrupted { step: step.step.id.clone(), resume: self.resume.clone() })?;
         Err(Stop::Interrupted)
     }
 
-    fn look(&self, step: Option<&PlannedStep>, actions: &[&PlannedAction]) -> Result<Looked, Stop> {
-        look(self.pair, actions).map_err(|(at, lost)| self.lost(step, at, &lost).into())
+    fn query(&self, step: Option<&PlannedStep>, actions: &[&PlannedAction]) -> Result<QueryResults, Stop> {
+        query(self.pair, actions).map_err(|(at, lost)| self.connection_failure(step, at, &lost).into())
     }
 
-    fn lost(&self, step: Option<&PlannedStep>, at: At, lost: &Lost) -> Failure {
+    fn connection_failure(&self, step: Option<&PlannedStep>, at: At, lost: &TransportError) -> Failure {
         let node = &self.pair.at(at).name;
         let next = match lost {
-            Lost::Unreachable(_) | Lost::Dropped(_) => {
+            TransportError::Unreachable(_) | TransportError::Dropped(_) => {
                 format!("make sure that {node} is on and answers SSH; the next run checks again what ran there")
             }
-            Lost::HostKey(_) => "compare the fingerprint on the node's own console before you accept it".to_owned(),
-            Lost::Auth(_) => format!("install your key on {node} with ssh-copy-id"),
-            Lost::Shell(_) => format!("run `chsh -s /bin/bash` on {node} as that user"),
-            Lost::Sudo(_) => format!("allow this user to use sudo without a password on {node}"),
-            Lost::Refused(_) => "this is a bug in hapair: please report it".to_owned(),
+            TransportError::HostKey(_) => {
+                "compare the fingerprint on the node's own console before you accept it".to_owned()
+            }
+            TransportError::Auth(_) => format!("install your key on {node} with ssh-copy-id"),
+            TransportError::Shell(_) => format!("run `chsh -s /bin/bash` on {node} as that user"),
+            TransportError::Sudo(_) => format!("allow this user to use sudo without a password on {node}"),
+            TransportError::Refused(_) => "this is a bug in hapair: please report it".to_owned(),
         };
-        self.ended(exit::UNREACHABLE, step, Some(node), lost.to_string(), &next)
+        self.run_failure(exit::UNREACHABLE, step, Some(node), lost.to_string(), &next)
     }
 
     /// Builds the failure that ends the run, including the command that resumes it.
-    fn ended(&self, exit: u8, step: Option<&PlannedStep>, node: Option<&str>, what: String, next: &str) -> Failure {
+    fn run_failure(
+        &self,
+        exit: u8,
+        step: Option<&PlannedStep>,
+        node: Option<&str>,
+        what: String,
+        next: &str,
+    ) -> Failure {
         Failure {
             step: step.map(|step| step.step.id.clone()),
             resume: Some(self.resume.clone()),

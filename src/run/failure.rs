@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::lock::Held;
 use crate::answers::load::LoadError;
 use crate::exit::{self, WrongUsage};
-use crate::node::{At, Lost, Pair};
+use crate::node::{At, Pair, TransportError};
 
 /// Why a run ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,12 +106,12 @@ impl std::fmt::Display for Failure {
 impl std::error::Error for Failure {}
 
 /// The failure for a node that can't be reached, with exit code 5.
-pub fn unreachable(node: &str, lost: &Lost) -> Failure {
+pub fn unreachable(node: &str, lost: &TransportError) -> Failure {
     let next = match lost {
-        Lost::HostKey(_) => "compare the fingerprint on the node's own console before you accept it",
-        Lost::Shell(_) => "run `chsh -s /bin/bash` there as that user",
-        Lost::Sudo(_) => "allow this user to use sudo without a password there, or log in as root",
-        Lost::Auth(_) => {
+        TransportError::HostKey(_) => "compare the fingerprint on the node's own console before you accept it",
+        TransportError::Shell(_) => "run `chsh -s /bin/bash` there as that user",
+        TransportError::Sudo(_) => "allow this user to use sudo without a password there, or log in as root",
+        TransportError::Auth(_) => {
             "install your key with ssh-copy-id USER@HOST; for root on a fresh Debian, name an ordinary user as `login_user`, and run `hapair install`"
         }
         _ => "make sure that the node is on, and that `ssh` reaches it from here",
@@ -120,7 +120,7 @@ pub fn unreachable(node: &str, lost: &Lost) -> Failure {
 }
 
 /// Returns a closure that turns a node's connection error into a [`Failure`].
-pub fn unanswered(pair: &Pair) -> impl Fn((At, Lost)) -> Failure {
+pub fn unanswered(pair: &Pair) -> impl Fn((At, TransportError)) -> Failure {
     |(at, lost)| unreachable(&pair.at(at).name, &lost)
 }
 

@@ -27,7 +27,7 @@ impl FirstCopy {
         // DRBD uses the size of the smaller device.
         let sizes = At::BOTH.map(|at| facts[at].size(&answers.nodes[at].device, answers.storage.create));
         let bytes = sizes[0]?.min(sizes[1]?);
-        let bytes_per_second = measured.or_else(|| reported(answers, facts)).unwrap_or(GIGABIT);
+        let bytes_per_second = measured.or_else(|| reported_link_speed(answers, facts)).unwrap_or(GIGABIT);
         Some(Self { bytes, bytes_per_second: bytes_per_second.max(1), measured: measured.is_some() })
     }
 
@@ -37,7 +37,7 @@ impl FirstCopy {
     }
 
     /// Describes the estimate, such as `about 2 h 29 min: 1 TiB at 117 MB/s (measured)`.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let rate = self.bytes_per_second;
         let how = if self.measured { "measured" } else { "not measured" };
         format!(
@@ -51,7 +51,7 @@ impl FirstCopy {
 }
 
 /// The link speed in bytes per second: the lower of the speeds that the two nodes' network interfaces report.
-pub fn reported(answers: &Answers, facts: &[Facts; 2]) -> Option<u64> {
+pub fn reported_link_speed(answers: &Answers, facts: &[Facts; 2]) -> Option<u64> {
     let [first, second] = At::BOTH.map(|at| facts[at].link_bytes_per_second(answers.nodes[at].address));
     Some(first?.min(second?))
 }
@@ -68,18 +68,18 @@ fn duration(seconds: u64) -> String {
 mod tests {
     use super::*;
     use crate::answers::Create;
-    use crate::judge::preflight::samples;
+    use crate::diagnosis::preflight::samples;
 
     #[test]
     fn the_measured_link_counts_most() {
         let (mut answers, mut facts) = (samples::answers(), samples::facts());
         let copy = FirstCopy::expected(&answers, &facts, None).expect("an estimate");
         assert_eq!((copy.bytes, copy.bytes_per_second, copy.measured), (2 << 30, 125_000_000, false));
-        assert_eq!(copy.words(), "about 17 s: 2 GiB at 125.0 MB/s (not measured); slower if the disks are");
+        assert_eq!(copy.describe(), "about 17 s: 2 GiB at 125.0 MB/s (not measured); slower if the disks are");
         facts[0].disks[0].parts[0].bytes = 1 << 40;
         facts[1].disks[0].parts[0].bytes = 1 << 40;
         let copy = FirstCopy::expected(&answers, &facts, Some(11_500_000)).expect("an estimate");
-        assert_eq!(copy.words(), "about 26 h 33 min: 1 TiB at 11.5 MB/s (measured); slower if the disks are");
+        assert_eq!(copy.describe(), "about 26 h 33 min: 1 TiB at 11.5 MB/s (measured); slower if the disks are");
         facts[1].links.clear();
         let copy = FirstCopy::expected(&answers, &facts, None).expect("an estimate");
         assert_eq!(copy.bytes_per_second, GIGABIT);

@@ -28,7 +28,7 @@ use sha2::{Digest as _, Sha256};
 use crate::run::atomic;
 use crate::run::event::{Event, Sink};
 
-pub use pending::{begun, is_first_install_unfinished, rebooted, unfinished};
+pub use pending::{is_first_install_unfinished, pending_reboots, started_actions, unfinished};
 pub use trim::RUNS;
 
 const FILE: &str = "journal.jsonl";
@@ -77,7 +77,7 @@ impl Journal {
         let fewer = trim::trimmed(&lines);
         if whole == 0 || format < FORMAT || fewer.is_some() {
             lines = fewer.unwrap_or(lines);
-            (last, whole) = begin(state, &path, cluster, &lines)?;
+            (last, whole) = write_new(state, &path, cluster, &lines)?;
         }
         let file = OpenOptions::new()
             .append(true)
@@ -103,9 +103,9 @@ impl Journal {
         if self.broken {
             bail!("an earlier write to the journal {} failed; nothing more is changed", self.path.display());
         }
-        let (bytes, check) = sealed(line, &self.last)?;
+        let (bytes, check) = line_with_checksum(line, &self.last)?;
         // Use a single write, so that only a power failure or a full disk can tear a line, never a concurrent write.
-        let kept = || if tells_only(&line.event) { Ok(()) } else { self.file.sync_data() };
+        let kept = || if is_informational(&line.event) { Ok(()) } else { self.file.sync_data() };
         match (&self.file).write_all(&bytes).and_then(|()| kept()) {
             Ok(()) => {
                 self.last = check;
@@ -124,7 +124,7 @@ impl Journal {
 }
 
 /// Whether an event neither announces a change nor reports the result of one.
-fn tells_only(event: &Event) -> bool {
+fn is_informational(event: &Event) -> bool {
     matches!(
         event,
         Event::RunStarted { .. }
@@ -147,10 +147,10 @@ impl Sink for Journal {
 }
 
 /// Writes a new journal atomically, and returns the last checksum and the length.
-fn begin(state: &Path, path: &Path, cluster: &str, lines: &[Line]) -> Result<(String, u64)> {
-    let (mut bytes, mut last) = sealed(&Header { format: FORMAT, cluster: cluster.to_owned() }, "")?;
+fn write_new(state: &Path, path: &Path, cluster: &str, lines: &[Line]) -> Result<(String, u64)> {
+    let (mut bytes, mut last) = line_with_checksum(&Header { format: FORMAT, cluster: cluster.to_owned() }, "")?;
     for line in lines {
-        let (more, check) = sealed(line, &last)?;
+        let (more, check) = line_with_checksum(line, &last)?;
         bytes.extend(more);
         last = check;
     }
@@ -161,7 +161,7 @@ fn begin(state: &Path, path: &Path, cluster: &str, lines: &[Line]) -> Result<(St
 }
 
 /// Serialises a value as a complete line, with checksum and newline. Returns the line and the checksum.
-fn sealed<T: Serialize>(value: &T, before: &str) -> Result<(Vec<u8>, String)> {
+fn line_with_checksum<T: Serialize>(value: &T, before: &str) -> Result<(Vec<u8>, String)> {
     let text = serde_json::to_string(value).context("an event as JSON")?;
     let check = checksum(&text, before);
     let open = text.strip_suffix('}').unwrap_or(&text);
@@ -180,7 +180,7 @@ fn checksum(text: &str, before: &str) -> String {
 }
 
 /// Splits a line into its text and its checksum; `None` if the checksum is wrong.
-fn opened(line: &[u8], before: &str) -> Option<(String, String)> {
+fn verify_line(line: &[u8], before: &str) -> Option<(String, String)> {
     let line = std::str::from_utf8(line).ok()?;
     let (open, check) = line.strip_suffix("\"}")?.rsplit_once(CHECK)?;
     let text = format!("{open}}}");
@@ -197,7 +197,7 @@ struct Parsed {
     last: String,
 }
 
-const PUT_BACK: &str = "restore the file from a backup, or move it away: the nodes are checked again in any case";
+const RESTORE_HINT: &str = "restore the file from a backup, or move it away: the nodes are checked again in any case";
 
 /// Reads and parses the journal at `path`. A missing file counts as an empty journal.
 fn load(path: &Path, cluster: &str) -> Result<Parsed> {
@@ -231,7 +231,8 @@ fn parse(bytes: &[u8], cluster: &str) -> Result<Parsed> {
             }
             parsed.format = header.format;
             if header.format > 1 {
-                let (_, check) = opened(text, "").with_context(|| format!("its first line is damaged; {PUT_BACK}"))?;
+                let (_, check) =
+                    verify_line(text, "").with_context(|| format!("its first line is damaged; {RESTORE_HINT}"))?;
                 parsed.last = check;
             }
             if header.cluster != cluster {
@@ -242,10 +243,10 @@ fn parse(bytes: &[u8], cluster: &str) -> Result<Parsed> {
             }
         } else if parsed.format == 1 {
             let line = serde_json::from_slice(text)
-                .with_context(|| format!("its line {} is damaged; {PUT_BACK}", index + 1))?;
+                .with_context(|| format!("its line {} is damaged; {RESTORE_HINT}", index + 1))?;
             parsed.lines.push(line);
         } else {
-            match opened(text, &parsed.last) {
+            match verify_line(text, &parsed.last) {
                 Some((text, check)) => {
                     let line = serde_json::from_str(&text).with_context(|| {
                         format!("its line {} is intact, but this version does not know its type: use the newer hapair that wrote it", index + 1)
@@ -255,13 +256,13 @@ fn parse(bytes: &[u8], cluster: &str) -> Result<Parsed> {
                 }
                 // After a power failure the file may have its full length but lack some bytes of the last line.
                 None if is_last && is_one_line(text) => break,
-                None => bail!("its line {} is damaged; {PUT_BACK}", index + 1),
+                None => bail!("its line {} is damaged; {RESTORE_HINT}", index + 1),
             }
         }
         parsed.whole += line.len();
     }
     if !is_one_line(&bytes[end..]) {
-        bail!("its last line is damaged; {PUT_BACK}");
+        bail!("its last line is damaged; {RESTORE_HINT}");
     }
     Ok(parsed)
 }
@@ -379,11 +380,11 @@ mod tests {
         };
         let run = runner.run(&damaged, |(texts, cut, flips)| {
             let header = Header { format: FORMAT, cluster: "x".to_owned() };
-            let (mut bytes, mut last) = sealed(&header, "").expect("sealed");
+            let (mut bytes, mut last) = line_with_checksum(&header, "").expect("sealed");
             let mut all = Vec::new();
             for text in &texts {
                 let line = Line { time: jiff::Timestamp::UNIX_EPOCH, event: note(text) };
-                let (more, check) = sealed(&line, &last).expect("sealed");
+                let (more, check) = line_with_checksum(&line, &last).expect("sealed");
                 bytes.extend(more);
                 last = check;
                 all.push(line);
@@ -445,9 +446,10 @@ mod tests {
 
     #[test]
     fn an_unknown_type_of_event_is_not_called_damage() {
-        let (mut bytes, last) = sealed(&Header { format: FORMAT, cluster: "x".to_owned() }, "").expect("sealed");
+        let (mut bytes, last) =
+            line_with_checksum(&Header { format: FORMAT, cluster: "x".to_owned() }, "").expect("sealed");
         let line = serde_json::json!({ "time": "2026-11-22T18:00:00Z", "event": "from-tomorrow" });
-        bytes.extend(sealed(&line, &last).expect("sealed").0);
+        bytes.extend(line_with_checksum(&line, &last).expect("sealed").0);
         let error = format!("{:#}", parse(&bytes, "x").map(|parsed| parsed.whole).expect_err("unknown"));
         assert!(error.contains("newer"), "{error}");
     }

@@ -12,7 +12,7 @@ use rustix::process::{Pid, test_kill_process};
 
 /// How long a lock may outlive its process. A child that the process is starting also holds the lock from fork() to
 /// exec() (flock(2)). Another run can run into that on a busy machine, or if the process is killed at that moment.
-const AFTERLIFE: Duration = Duration::from_secs(10);
+const RELEASE_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 /// The lock is held as long as this value lives.
 #[derive(Debug)]
@@ -66,12 +66,12 @@ impl Lock {
         while flock(&file, FlockOperation::NonBlockingLockExclusive).is_err() {
             let mut owner = String::new();
             file.rewind().and_then(|()| file.read_to_string(&mut owner)).context("reading the lock")?;
-            if !ended(&owner) || began.elapsed() > AFTERLIFE {
+            if !has_exited(&owner) || began.elapsed() > RELEASE_GRACE_PERIOD {
                 return Err(Held { owner }.into());
             }
             std::thread::sleep(Duration::from_millis(20));
         }
-        let owner = who(command) + "\n";
+        let owner = describe_owner(command) + "\n";
         file.set_len(0)
             .and_then(|()| file.rewind())
             .and_then(|()| file.write_all(owner.as_bytes()))
@@ -82,7 +82,7 @@ impl Lock {
 
 /// Whether the process named as the owner has exited. Returns false for a process on another machine, which can't be
 /// checked.
-fn ended(owner: &str) -> bool {
+fn has_exited(owner: &str) -> bool {
     let here = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let named = owner.strip_prefix("process ").and_then(|rest| rest.split_once(" on "));
     let Some((number, rest)) = named else { return false };
@@ -108,7 +108,7 @@ pub fn author() -> String {
 
 /// The parsed parts of a line from [`who`].
 #[derive(Debug, Clone, Copy)]
-pub struct Who<'a> {
+pub struct LockOwner<'a> {
     /// The process id.
     pub process: u32,
     pub host: &'a str,
@@ -119,7 +119,7 @@ pub struct Who<'a> {
     pub command: &'a str,
 }
 
-impl<'a> Who<'a> {
+impl<'a> LockOwner<'a> {
     /// Returns `None` if the text is not a line from [`who`].
     pub fn parse(text: &'a str) -> Option<Self> {
         let (head, command) = text.strip_prefix("process ")?.split_once(": hapair ")?;
@@ -131,7 +131,7 @@ impl<'a> Who<'a> {
 }
 
 /// Describes this run, in one line.
-pub fn who(command: &str) -> String {
+pub fn describe_owner(command: &str) -> String {
     let (host, now) = (rustix::system::uname().nodename().to_string_lossy().into_owned(), jiff::Timestamp::now());
     format!("process {} on {host}, since {now}, by {}: hapair {command}", std::process::id(), author())
         .replace('\n', " ")
@@ -173,7 +173,7 @@ mod tests {
         let first = Lock::take(state.path(), "install").expect("free");
         // Simulate a dead owner with a pid above the highest possible one (proc(5), pid_max).
         let path = state.path().join("lock");
-        let mine = who("install");
+        let mine = describe_owner("install");
         let (_, rest) = mine.split_once(" on ").expect("its words");
         let dead = format!("process 4194305 on {rest}");
         std::fs::write(&path, &dead).expect("written");
@@ -192,7 +192,10 @@ mod tests {
         });
         // A process on another machine can't be checked.
         assert!(
-            ended(&dead) && !ended(&dead.replace(" on ", " on elsewhere-")) && !ended(&who("install")) && !ended("")
+            has_exited(&dead)
+                && !has_exited(&dead.replace(" on ", " on elsewhere-"))
+                && !has_exited(&describe_owner("install"))
+                && !has_exited("")
         );
     }
 }

@@ -30,7 +30,7 @@ struct Sinks {
 }
 
 impl Sinks {
-    fn keep(&mut self, event: &Event) -> Result<()> {
+    fn write_journal(&mut self, event: &Event) -> Result<()> {
         self.journal.as_mut().map_or(Ok(()), |journal| journal.event(event))
     }
 }
@@ -49,7 +49,7 @@ impl Sink for Sinks {
         if let (Some(text), Ok(mut kept)) = (doing, self.doing.lock()) {
             *kept = text.replace(char::is_control, " ");
         }
-        let kept = self.keep(event);
+        let kept = self.write_journal(event);
         if let Some(screen) = &mut self.screen {
             screen.event(event)?;
         }
@@ -115,23 +115,23 @@ impl Log {
     }
 
     /// Writes an event to the journal, and shows it.
-    pub fn say(&self, event: &Event) -> Result<()> {
+    pub fn report(&self, event: &Event) -> Result<()> {
         self.sinks().event(event)
     }
 
     /// Writes a note to the journal, and displays it.
     pub fn note(&self, text: String) -> Result<()> {
-        self.say(&Event::Note { text })
+        self.report(&Event::Note { text })
     }
 
     /// Writes a note to the journal only, because the user has already seen it.
-    pub fn keep_note(&self, text: String) -> Result<()> {
-        self.sinks().keep(&Event::Note { text })
+    pub fn record_note(&self, text: String) -> Result<()> {
+        self.sinks().write_journal(&Event::Note { text })
     }
 
     /// A shared, continuously updated description of what the run is doing, in the format that a
     /// [`Claim`](super::record::Claim) expects.
-    pub fn doing(&self) -> Arc<Mutex<String>> {
+    pub fn activity(&self) -> Arc<Mutex<String>> {
         Arc::clone(&self.sinks().doing)
     }
 

@@ -11,8 +11,8 @@ use super::setup::Setup;
 use crate::answers::load::size;
 use crate::answers::{Disk, Image, Machine, Origin, Vm, VmSource};
 use crate::node::local::Local;
-use crate::node::{At, Cmd, Lost, Output, Pair, Transport as _};
-use crate::pair::image::{self, File, Reading, inspection};
+use crate::node::{At, Cmd, Output, Pair, Transport as _, TransportError};
+use crate::pair::image::{self, File, ReadOptions, inspection};
 
 /// The size of a disk that was read from its image.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,11 +27,16 @@ pub struct Measured {
 impl Setup {
     /// Runs a read command on the machine that has a file: this machine or a node. `pair` caches the connections to the
     /// nodes.
-    pub fn read_where(&self, machine: Machine, pair: &mut Option<Pair>, read: &Cmd) -> Result<Result<Output, Lost>> {
+    pub fn read_on_machine(
+        &self,
+        machine: Machine,
+        pair: &mut Option<Pair>,
+        read: &Cmd,
+    ) -> Result<Result<Output, TransportError>> {
         let Some(at) = node(machine) else { return Ok(Local::new().exec(read)) };
         let known = match pair.take() {
             Some(pair) => pair,
-            None => self.connect_what_answers()?,
+            None => self.connect_available_read_only()?,
         };
         Ok(pair.insert(known).at(at).exec(read))
     }
@@ -45,7 +50,7 @@ impl Setup {
         let refuse = |(what, next): image::Problem| refused(None, format!("{}: {what}", vm.name), &next);
         for iso in cds {
             let read = Cmd::read_sh(image::READ, [iso.path.as_str()]);
-            let Ok(output) = self.read_where(iso.machine, &mut pair, &read)? else { continue };
+            let Ok(output) = self.read_on_machine(iso.machine, &mut pair, &read)? else { continue };
             let missing =
                 (format!("there is no file {}", iso.written(&self.answers.nodes)), "correct the path".to_owned());
             File::parse(&output).ok_or(missing).and_then(|file| file.require_cd(&iso.path)).map_err(refuse)?;
@@ -64,8 +69,8 @@ impl Setup {
         self.inspect_cds(vm, vm.provisioning.iso.iter().chain(&vm.devices.cd))?;
         for disk in vm.disks() {
             let Image::From(origin) = &disk.image else { continue };
-            let mut run = |read: &Cmd| self.read_where(origin.machine, &mut pair, read).map(Result::ok);
-            let reading = Reading::of(vm, origin);
+            let mut run = |read: &Cmd| self.read_on_machine(origin.machine, &mut pair, read).map(Result::ok);
+            let reading = ReadOptions::of(vm, origin);
             let Some(file) = run(&reading.read(&origin.path))?.and_then(|output| File::parse(&output)) else {
                 continue;
             };
@@ -73,7 +78,7 @@ impl Setup {
             if let Some(read) = inspection::read(&origin.path, &source)
                 && let Some(output) = run(&read)?
             {
-                inspection::judge(&origin.path, &output).map_err(refuse)?;
+                inspection::evaluate(&origin.path, &output).map_err(refuse)?;
             }
         }
         Ok(())
@@ -94,9 +99,9 @@ impl Setup {
                 if origin.download.is_some() && !Path::new(&origin.path).exists() {
                     continue;
                 }
-                let read = Reading::of(vm, origin).read(&origin.path);
+                let read = ReadOptions::of(vm, origin).read(&origin.path);
                 // The command's next operation reports the unreachable node.
-                let Ok(output) = self.read_where(origin.machine, &mut pair, &read)? else { return Ok(measured) };
+                let Ok(output) = self.read_on_machine(origin.machine, &mut pair, &read)? else { return Ok(measured) };
                 let missing = || {
                     let what = format!("{}: there is no file {}", vm.name, origin.path);
                     let next = "put it there, or correct `from`; if the VM exists already, add the size of this disk";
@@ -136,7 +141,7 @@ pub fn download_images<'a>(disks: impl IntoIterator<Item = &'a Disk>) -> Result<
 }
 
 /// Deletes a VM's downloads that have no checksum, so that the next VM from the same URL gets the current image.
-pub fn forget_downloads(vm: &Vm) {
+pub fn delete_unverified_downloads(vm: &Vm) {
     for disk in vm.disks() {
         if let Image::From(Origin { path, download: Some(download), .. }) = &disk.image
             && download.sha256.is_none()

@@ -32,7 +32,7 @@ impl Verdict {
 
 /// A state change in one lane of the report's timeline.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Moment {
+pub struct StateChange {
     /// Seconds since the fault; negative before it.
     pub at: f64,
     /// The lane's label, such as `node1`, `DRBD on node1`, `/drbd0 on node1` or `vm01`.
@@ -45,7 +45,7 @@ pub struct Moment {
 
 /// A command that was run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Done {
+pub struct ExecutedCommand {
     pub node: String,
     /// The command line as a user would type it.
     pub command: String,
@@ -70,7 +70,7 @@ impl Pause {
 
 /// The stages of a failover, in seconds since the fault.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub struct Takeover {
+pub struct Failover {
     /// The node was declared lost.
     pub lost: f64,
     /// The lost node was fenced.
@@ -83,10 +83,10 @@ pub struct Takeover {
     pub writing: Option<f64>,
 }
 
-impl Takeover {
+impl Failover {
     /// All stages in one line.
     #[must_use]
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let stages = [
             ("declared lost", Some(self.lost)),
             ("fenced", Some(self.fenced)),
@@ -107,7 +107,7 @@ pub struct Outcome {
     pub verdict: Verdict,
     pub began: jiff::Timestamp,
     /// The commands that the part ran.
-    pub commands: Vec<Done>,
+    pub commands: Vec<ExecutedCommand>,
     /// Seconds from the fault to the end of the measurement.
     pub seconds: f64,
     /// Seconds in which the service acknowledged nothing: the sum of all pauses of a second or more.
@@ -133,7 +133,7 @@ pub struct Outcome {
     pub fenced: Vec<String>,
     /// The timing of the failover, if a node was fenced.
     #[serde(default)]
-    pub takeover: Option<Takeover>,
+    pub takeover: Option<Failover>,
     /// State of DRBD at the end, one line for each node.
     pub drbd: Vec<String>,
     /// State of OCFS2 at the end, one line for each node.
@@ -141,7 +141,7 @@ pub struct Outcome {
     /// Seconds from the fault until the pair was fully redundant again.
     pub redundant_after: Option<f64>,
     /// The timeline of state changes.
-    pub story: Vec<Moment>,
+    pub story: Vec<StateChange>,
 }
 
 impl Outcome {
@@ -174,7 +174,7 @@ impl Outcome {
 
     /// Sets the verdict from the measurements. `seen` lists all other problems that were observed.
     #[must_use]
-    pub fn judged(mut self, mut seen: Vec<String>) -> Self {
+    pub fn evaluated(mut self, mut seen: Vec<String>) -> Self {
         if self.lost > 0 {
             let what = format!("{} writes were acknowledged and are not on disk", self.lost);
             seen.splice(0..0, std::iter::once(what).chain(self.losses.iter().cloned()));
@@ -206,24 +206,26 @@ mod tests {
 
     #[test]
     fn a_lost_write_fails_the_part_even_if_all_else_is_well() {
-        assert_eq!(measured().judged(Vec::new()).verdict, Verdict::Passed);
-        let lost = Outcome { lost: 1, ..measured() }.judged(Vec::new());
+        assert_eq!(measured().evaluated(Vec::new()).verdict, Verdict::Passed);
+        let lost = Outcome { lost: 1, ..measured() }.evaluated(Vec::new());
         assert!(matches!(&lost.verdict, Verdict::Failed(why) if why[0].contains("1 writes")), "{:?}", lost.verdict);
     }
 
     #[test]
     fn a_part_without_measurements_or_redundancy_has_not_passed() {
-        assert!(!Outcome { acknowledged: 0, ..measured() }.judged(Vec::new()).passed());
-        assert!(!Outcome { redundant_after: None, ..measured() }.judged(Vec::new()).passed());
-        assert!(!measured().judged(vec!["split brain".to_owned()]).passed());
+        assert!(!Outcome { acknowledged: 0, ..measured() }.evaluated(Vec::new()).passed());
+        assert!(!Outcome { redundant_after: None, ..measured() }.evaluated(Vec::new()).passed());
+        assert!(!measured().evaluated(vec!["split brain".to_owned()]).passed());
         assert!(!Outcome::skipped(Part::Power, "no fencing").passed());
     }
 
     #[test]
     fn it_survives_the_journal() {
-        for outcome in
-            [measured().judged(Vec::new()), measured().judged(vec!["x".into()]), Outcome::skipped(Part::Kill, "y")]
-        {
+        for outcome in [
+            measured().evaluated(Vec::new()),
+            measured().evaluated(vec!["x".into()]),
+            Outcome::skipped(Part::Kill, "y"),
+        ] {
             let text = serde_json::to_string(&outcome).unwrap();
             assert_eq!(serde_json::from_str::<Outcome>(&text).unwrap(), outcome);
         }

@@ -14,7 +14,7 @@ use crate::exit;
 use crate::node::{At, Cmd, Output};
 use crate::run::failure::{Failure, refused};
 
-pub use claim::{Claim, EVERY as RENEWED_EVERY};
+pub use claim::{Claim, RENEWAL_INTERVAL as RENEWED_EVERY};
 pub use earlier::wait_for_previous_run;
 pub use install::Install;
 
@@ -28,7 +28,7 @@ const READ: &str = include_str!("record/read.sh");
 
 /// The `record` file: which pair a node belongs to.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Belongs {
+pub struct Membership {
     /// Name of the cluster.
     pub cluster: String,
     /// Id of the install; the same on both nodes.
@@ -41,7 +41,7 @@ pub struct Belongs {
 
 /// The `lock` file: which run is working on a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Held {
+pub struct NodeLock {
     /// Identifies the state folder that the run works from.
     pub owner: String,
     /// Process, host and start time of the run.
@@ -54,11 +54,11 @@ pub struct Held {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeRecord {
     /// Which pair the node belongs to; `None` if hapair has never changed the node.
-    pub belongs: Option<Belongs>,
+    pub belongs: Option<Membership>,
     /// The format of the record, if it is newer than [`FORMAT`].
     pub newer: Option<u32>,
     /// The run that holds the node's lock.
-    pub held: Option<Held>,
+    pub held: Option<NodeLock>,
     /// Device UUID of the DRBD metadata that hapair created on the node.
     pub drbd: Option<String>,
     /// Device UUID of the peer's DRBD metadata.
@@ -102,7 +102,7 @@ impl NodeRecord {
     /// # Errors
     /// A [`Failure`] with exit code 4.
     pub fn refuse_unfit_answers(&self, answers: &Answers, at: At) -> Result<(), Failure> {
-        if answers.throw_away() && !self.lab {
+        if answers.is_rehearsal() && !self.lab {
             let what =
                 format!("--lab and HAPAIR_LAB are only for the machines of a rehearsal, but this one has no {MARKER}");
             return Err(refused(Some(answers.names()[at]), what, "leave out --lab, and unset HAPAIR_LAB"));
@@ -151,13 +151,13 @@ pub fn parse(output: &Output) -> NodeRecord {
         if value("lock boot=") == value("boot ") { uptime.saturating_sub(number("lock uptime=")) } else { uptime };
     NodeRecord {
         newer: format.filter(|format| *format > FORMAT),
-        belongs: format.filter(|format| *format <= FORMAT).map(|_| Belongs {
+        belongs: format.filter(|format| *format <= FORMAT).map(|_| Membership {
             cluster: of("cluster"),
             install: of("install"),
             node: of("node"),
             since: of("since"),
         }),
-        held: value("lock owner=").map(|owner| Held { owner, who: value("lock who=").unwrap_or_default(), age }),
+        held: value("lock owner=").map(|owner| NodeLock { owner, who: value("lock who=").unwrap_or_default(), age }),
         drbd: value("drbd.made "),
         peer: value("drbd.peer "),
         ocfs2: value("ocfs2.made "),
@@ -191,8 +191,13 @@ pub struct Verdict {
 ///
 /// # Errors
 /// A [`Failure`] if a node belongs to another pair (exit code 4), or another run is working on a node (7).
-pub fn judge(answers: &Answers, records: &[NodeRecord; 2], own: Option<&str>, owner: &str) -> Result<Verdict, Failure> {
-    let verdict = of_this_pair(answers, records, own)?;
+pub fn evaluate(
+    answers: &Answers,
+    records: &[NodeRecord; 2],
+    own: Option<&str>,
+    owner: &str,
+) -> Result<Verdict, Failure> {
+    let verdict = check_membership(answers, records, own)?;
     for (node, record) in answers.nodes.iter().zip(records) {
         if let Some(held) = record.held.as_ref().filter(|held| held.owner != owner && held.age < DEAD_AFTER) {
             return Err(locked(&node.name, &held.who, held.age));
@@ -205,7 +210,7 @@ pub fn judge(answers: &Answers, records: &[NodeRecord; 2], own: Option<&str>, ow
 ///
 /// # Errors
 /// A [`Failure`] with exit code 4 when a node belongs to another pair.
-pub fn of_this_pair(answers: &Answers, records: &[NodeRecord; 2], own: Option<&str>) -> Result<Verdict, Failure> {
+pub fn check_membership(answers: &Answers, records: &[NodeRecord; 2], own: Option<&str>) -> Result<Verdict, Failure> {
     let names = answers.names();
     for (name, record) in names.iter().zip(records) {
         if let Some(format) = record.newer {

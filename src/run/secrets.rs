@@ -28,7 +28,7 @@ impl Setup {
     /// The keys to compare with those on the nodes. Saves nothing, and uses a placeholder for a key that does not exist
     /// yet.
     pub fn keys_to_compare(&self, pair: &Pair, platform: &Platform) -> Result<Secrets> {
-        self.keys()?.map_or_else(|| Ok(Secrets::placeholders().with_those_in_use(pair, platform)?.0), Ok)
+        self.keys()?.map_or_else(|| Ok(Secrets::placeholders().with_secrets_from_nodes(pair, platform)?.0), Ok)
     }
 
     /// The keys to install, with notes about their origin. Also saves the keys in the state folder.
@@ -36,7 +36,7 @@ impl Setup {
         if let Some(keys) =
             self.stored_keys().filter(|keys| Secrets::existing(&self.state).ok().flatten().as_ref() != Some(keys))
         {
-            keys.keep(&self.state)?;
+            keys.save(&self.state)?;
         }
         Secrets::of_pair(&self.state, pair, platform)
     }
@@ -53,12 +53,12 @@ impl Secrets {
     /// # Errors
     /// When the file exists and can't be read.
     pub fn existing(state: &Path) -> Result<Option<Self>> {
-        let kept: Option<Self> = state::kept(
+        let kept: Option<Self> = state::load_json(
             state,
             FILE,
             "it holds the keys of the cluster: restore it from a backup, or take the keys from a node",
         )?;
-        Ok(kept.map(|kept| kept.with_in_place_of_public(Self::placeholders())))
+        Ok(kept.map(|kept| kept.replace_public_with(Self::placeholders())))
     }
 
     /// The secrets of the state folder. If the folder has none, imports the secrets that the nodes use, and generates
@@ -72,19 +72,19 @@ impl Secrets {
                 return Ok((secrets, Vec::new()));
             }
             // Save the new secrets before they are used.
-            let secrets = secrets.with_in_place_of_public(Self::random()?);
-            secrets.keep(state)?;
+            let secrets = secrets.replace_public_with(Self::random()?);
+            secrets.save(state)?;
             let why = "a key of this cluster was publicly known, because hapair used to print it: it is replaced by a new one";
             return Ok((secrets, vec![why.to_owned()]));
         }
-        let (secrets, taken) = Self::random()?.with_those_in_use(pair, platform)?;
-        secrets.keep(state)?;
+        let (secrets, taken) = Self::random()?.with_secrets_from_nodes(pair, platform)?;
+        secrets.save(state)?;
         Ok((secrets, taken))
     }
 
     /// Replaces these secrets with the ones that the nodes use. Also returns notes that say where each secret was
     /// found.
-    fn with_those_in_use(self, pair: &Pair, platform: &Platform) -> Result<(Self, Vec<String>)> {
+    fn with_secrets_from_nodes(self, pair: &Pair, platform: &Platform) -> Result<(Self, Vec<String>)> {
         let path = |key: &str| -> String {
             platform.groups.get("paths").and_then(|paths| paths.get(key)).cloned().unwrap_or_default()
         };
@@ -136,8 +136,8 @@ impl Secrets {
         Ok(())
     }
 
-    fn keep(&self, state: &Path) -> Result<()> {
-        state::keep(state, FILE, self)
+    fn save(&self, state: &Path) -> Result<()> {
+        state::save_json(state, FILE, self)
     }
 }
 
@@ -166,13 +166,13 @@ mod tests {
     #[test]
     fn keys_of_the_nodes_are_taken_over_where_the_state_folder_has_none() {
         use crate::node::Node;
-        use crate::node::scripted::{Scripted, fails, says};
+        use crate::node::scripted::{Scripted, fails, succeeds};
         let key: Vec<u8> = (0..=255).collect();
         let served = key.clone();
         // The first node was reinstalled; the second has everything.
         let second = move |cmd: &Cmd| {
             Ok(match cmd.argv[2].as_str() {
-                "/etc/drbd.d/hapair.res" => says("resource r0 {\n    net {\n        shared-secret \"0a1b\";\n"),
+                "/etc/drbd.d/hapair.res" => succeeds("resource r0 {\n    net {\n        shared-secret \"0a1b\";\n"),
                 "/etc/corosync/authkey" => Output { stdout: served.clone(), ..Output::default() },
                 "--include=vm-*.res" => fails(1, ""),
                 other => panic!("{other}"),
@@ -200,9 +200,9 @@ mod tests {
     #[test]
     fn the_secret_of_the_mirrors_of_single_vms_is_taken_over_too() {
         use crate::node::Node;
-        use crate::node::scripted::{Scripted, fails, says};
+        use crate::node::scripted::{Scripted, fails, succeeds};
         let answer =
-            |cmd: &Cmd| Ok(if cmd.argv[0] == "grep" { says("  shared-secret \"0a1b\";\n") } else { fails(1, "") });
+            |cmd: &Cmd| Ok(if cmd.argv[0] == "grep" { succeeds("  shared-secret \"0a1b\";\n") } else { fails(1, "") });
         let pair = Pair(
             ["a", "b"].map(|name| Node { name: name.into(), transport: std::sync::Arc::new(Scripted::new(answer)) }),
         );
@@ -237,7 +237,7 @@ mod tests {
     #[test]
     fn a_key_that_was_printed_is_neither_taken_over_nor_kept() {
         use crate::node::Node;
-        use crate::node::scripted::{Scripted, fails, says};
+        use crate::node::scripted::{Scripted, fails, succeeds};
         let platforms =
             Platform::load(&crate::plan::step::Catalog::load(None).expect("steps").platforms).expect("platforms");
         for platform in &platforms {
@@ -251,8 +251,8 @@ mod tests {
                 let answer = move |cmd: &Cmd| {
                     Ok(match cmd.argv[2].as_str() {
                         "/etc/corosync/authkey" => Output { stdout: key.clone().into_bytes(), ..Output::default() },
-                        "/etc/ha.d/authkeys" => says("auth 1\n1 sha1 made-by-hapair-at-install\n"),
-                        path if path.contains("drbd") => says("    shared-secret \"made-by-hapair-at-install\";\n"),
+                        "/etc/ha.d/authkeys" => succeeds("auth 1\n1 sha1 made-by-hapair-at-install\n"),
+                        path if path.contains("drbd") => succeeds("    shared-secret \"made-by-hapair-at-install\";\n"),
                         _ => fails(1, "No such file"),
                     })
                 };
@@ -264,7 +264,7 @@ mod tests {
             assert_eq!((secrets.is_public(), taken), ([false; 3], Vec::new()), "{}", platform.id);
 
             // An earlier release imported the printed key and saved it. The next install generates new keys, once.
-            printed().keep(state.path()).expect("kept");
+            printed().save(state.path()).expect("kept");
             assert_eq!(Secrets::existing(state.path()).expect("read"), Some(Secrets::placeholders()));
             let (first, told) = Secrets::of_pair(state.path(), &pair, platform).expect("renewed");
             assert_eq!((first.is_public(), told.len()), ([false; 3], 1));
@@ -276,7 +276,7 @@ mod tests {
     fn saved_secrets_are_readable_by_their_owner_only() {
         let state = tempfile::tempdir().expect("a folder");
         let first = Secrets::random().expect("random");
-        first.keep(state.path()).expect("kept");
+        first.save(state.path()).expect("kept");
         assert_eq!(Secrets::existing(state.path()).expect("read").as_ref(), Some(&first));
         assert_eq!(first.drbd_shared_secret.len(), 40);
         let mode = fs::metadata(state.path().join(FILE)).expect("there").permissions().mode();

@@ -12,12 +12,12 @@ use crate::features::backup::protocol::Job;
 use crate::node::{At, Pair};
 use crate::pair::facts::Depth;
 use crate::pair::unfinished::CATCH_UP;
-use crate::plan::action::Memory;
+use crate::plan::action::JournalFacts;
 use crate::plan::secrets::Secrets;
 use crate::plan::{Plan, PlannedAction};
 use crate::run::cancel::Cancel;
 use crate::run::continuation;
-use crate::run::engine::{Judged, Looked, judge, look};
+use crate::run::engine::{EvaluatedAction, QueryResults, evaluate, query};
 use crate::run::failure::{Failure, unanswered, unreachable};
 use crate::run::journal::{self, Journal, Line};
 use crate::run::lock;
@@ -27,7 +27,7 @@ use crate::run::setup::{Setup, Survey};
 
 /// Which nodes must answer.
 #[derive(Debug, Clone, Copy)]
-pub enum Needs {
+pub enum RequiredNodes {
     /// Both nodes. The string is the reason, for the error message.
     Both(&'static str),
     /// Every node that the connections don't mark as absent. The string is the reason, for the error message.
@@ -51,7 +51,7 @@ pub struct Session<'a, S = Survey> {
     /// The install's identity, and what the install created.
     pub install: Install,
     /// What actions may know about the install, with the reboots that are still pending.
-    pub memory: Memory,
+    pub memory: JournalFacts,
     /// Whether a node had a lock, possibly from a run that died long ago.
     pub was_locked: bool,
     /// The node that changed the pair while its peer was down. Set until the peer has caught up.
@@ -65,16 +65,16 @@ impl<'a> Session<'a> {
     ///
     /// # Errors
     /// A [`Failure`] if a node can't be reached (exit code 5), or its release is not supported (4).
-    pub fn to_look(setup: &'a Setup, pair: Pair, depth: Depth) -> Result<Self> {
+    pub fn for_query(setup: &'a Setup, pair: Pair, depth: Depth) -> Result<Self> {
         let survey = setup.survey(&pair, depth)?;
         Self::surveyed(setup, pair, survey)
     }
 
-    /// Like [`Session::to_look`], when the nodes have already been surveyed.
+    /// Like [`Session::for_query`], when the nodes have already been surveyed.
     pub fn surveyed(setup: &'a Setup, pair: Pair, survey: Survey) -> Result<Self> {
-        let install = Install::known(&setup.state, &setup.answers, &survey.records)?;
+        let install = Install::load_read_only(&setup.state, &setup.answers, &survey.records)?;
         let lines = Journal::read(&setup.state, &setup.answers.cluster)?;
-        Ok(Self::knowing(setup, pair, survey, install, &lines))
+        Ok(Self::from_parts(setup, pair, survey, install, &lines))
     }
 
     /// Opens a session for a run that may change something and holds the state folder's lock. Refuses the nodes of
@@ -84,7 +84,7 @@ impl<'a> Session<'a> {
     /// # Errors
     /// A [`Failure`] if a node can't be reached (exit code 5), belongs to another pair (4) or is locked by another run
     /// (7), or on Ctrl-C (130).
-    pub fn to_change(
+    pub fn for_change(
         setup: &'a Setup,
         pair: Pair,
         lines: &[Line],
@@ -97,22 +97,22 @@ impl<'a> Session<'a> {
         if !has_config && survey.records.iter().all(|record| record.belongs.is_none() && record.newer.is_none()) {
             Install::renew(&setup.state)?;
         }
-        let (install, notes) = Install::settle(&setup.state, &setup.answers, &survey.records)?;
+        let (install, notes) = Install::load_or_create(&setup.state, &setup.answers, &survey.records)?;
         if record::wait_for_previous_run(&pair, &setup.answers.storage.resource, &survey.records, cancel, tell)? {
             // The earlier run's commands may have changed the nodes since the survey.
             survey = setup.survey(&pair, Depth::Whole)?;
         }
-        let session = Self::knowing(setup, pair, survey, install, lines);
+        let session = Self::from_parts(setup, pair, survey, install, lines);
         if let Some(at) = setup.local()
-            && continuation::forget(session.pair.at(at))?
+            && continuation::remove_unit(session.pair.at(at))?
         {
             tell(format!("{} of an earlier run was removed: its reboot never happened", continuation::UNIT))?;
         }
         Ok((session, notes))
     }
 
-    fn knowing(setup: &'a Setup, pair: Pair, survey: Survey, install: Install, lines: &[Line]) -> Self {
-        let memory = Memory { rebooted: journal::rebooted(lines, &setup.names()), ..install.memory() };
+    fn from_parts(setup: &'a Setup, pair: Pair, survey: Survey, install: Install, lines: &[Line]) -> Self {
+        let memory = JournalFacts { rebooted: journal::pending_reboots(lines, &setup.names()), ..install.memory() };
         let (was_locked, restoring) = (is_locked(&survey.records), restoring(&survey.records));
         let (absent, ahead) = (pair.absent(), ahead(&survey.records));
         Self { setup, pair, survey, absent, install, memory, was_locked, ahead, restoring }
@@ -150,22 +150,22 @@ impl<'a> Session<'a> {
 impl<'a> Session<'a, ()> {
     /// Opens a session for work on a running pair. Skips the install survey, which needs both nodes and would hang on a
     /// frozen mirror. Refuses the nodes of another pair. Pass `cancel` for a run that changes something; the session
-    /// then waits as [`Session::to_change`] does.
+    /// then waits as [`Session::for_change`] does.
     ///
     /// # Errors
-    /// As [`Session::to_change`].
+    /// As [`Session::for_change`].
     pub fn live(
         setup: &'a Setup,
         mut pair: Pair,
-        needs: Needs,
+        needs: RequiredNodes,
         cancel: Option<&Cancel>,
         tell: &dyn Fn(String) -> Result<()>,
     ) -> Result<Self> {
         let (answers, resource) = (&setup.answers, &setup.answers.storage.resource);
         let mut absent = match needs {
-            Needs::Both(why) => setup.require_pair(why).map(|()| None)?,
-            Needs::Only(at) => setup.require_pair("this is for a pair").map(|()| Some(at.peer()))?,
-            Needs::Present(_) | Needs::Either => pair.absent(),
+            RequiredNodes::Both(why) => setup.require_pair(why).map(|()| None)?,
+            RequiredNodes::Only(at) => setup.require_pair("this is for a pair").map(|()| Some(at.peer()))?,
+            RequiredNodes::Present(_) | RequiredNodes::Either => pair.absent(),
         };
         let replies = At::both(|at| (absent != Some(at)).then(|| pair.at(at).exec(&record::read(resource))));
         let mut records: [NodeRecord; 2] = Default::default();
@@ -176,7 +176,7 @@ impl<'a> Session<'a, ()> {
                     records[at] = record::parse(&output);
                     records[at].refuse_unfit_answers(answers, at)?;
                 }
-                (Some(Err(lost)), Needs::Either) if lost.is_absence() && absent.is_none() => {
+                (Some(Err(lost)), RequiredNodes::Either) if lost.is_absence() && absent.is_none() => {
                     tell(format!("warning: {}: {lost}", pair.at(at).name))?;
                     // Each further attempt would wait for the timeout again.
                     pair.0[at].transport = Arc::new(lost);
@@ -184,7 +184,7 @@ impl<'a> Session<'a, ()> {
                 }
                 (Some(Err(lost)), _) => {
                     let mut failure = unreachable(&pair.at(at).name, &lost);
-                    if let Needs::Both(why) | Needs::Present(why) = needs {
+                    if let RequiredNodes::Both(why) | RequiredNodes::Present(why) = needs {
                         failure.what.push_str(&format!("\n  {why}; nothing was changed"));
                     }
                     return Err(failure.into());
@@ -192,7 +192,7 @@ impl<'a> Session<'a, ()> {
             }
         }
         let install = if let Some(cancel) = cancel {
-            let (install, _) = Install::settle(&setup.state, answers, &records)?;
+            let (install, _) = Install::load_or_create(&setup.state, answers, &records)?;
             record::wait_for_previous_run(&pair, resource, &records, cancel, tell)?;
             install
         } else {
@@ -209,8 +209,9 @@ impl<S> Session<'_, S> {
         // A run that works alongside the holder of the state folder needs a different owner id.
         let place = if log.has_journal() { self.setup.state.clone() } else { self.setup.state.join("beside") };
         let owner = self.install.owner(&place);
-        let mut claim = Claim::new(&self.pair, &self.setup.answers, &self.install, owner, &lock::who(&log.command));
-        claim.doing = log.doing();
+        let mut claim =
+            Claim::new(&self.pair, &self.setup.answers, &self.install, owner, &lock::describe_owner(&log.command));
+        claim.doing = log.activity();
         claim.without(self.absent)
     }
 
@@ -265,16 +266,16 @@ impl<S> Session<'_, S> {
     ///
     /// # Errors
     /// A [`Failure`] with exit code 5 when a node can't be queried.
-    pub fn judge<'p>(&self, plan: &'p Plan) -> Result<Vec<Judged<'p>>, Failure> {
-        judge(&self.pair, &plan.steps, &self.memory)
+    pub fn evaluate<'p>(&self, plan: &'p Plan) -> Result<Vec<EvaluatedAction<'p>>, Failure> {
+        evaluate(&self.pair, &plan.steps, &self.memory)
     }
 
     /// Queries both nodes at once for everything that the actions need to know.
     ///
     /// # Errors
     /// A [`Failure`] with exit code 5 when a node can't be queried.
-    pub fn look(&self, actions: &[&PlannedAction]) -> Result<Looked, Failure> {
-        look(&self.pair, actions).map_err(unanswered(&self.pair))
+    pub fn query(&self, actions: &[&PlannedAction]) -> Result<QueryResults, Failure> {
+        query(&self.pair, actions).map_err(unanswered(&self.pair))
     }
 }
 

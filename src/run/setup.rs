@@ -17,21 +17,21 @@ use anyhow::{Context, Result};
 use clap::ValueEnum as _;
 
 use crate::answers::load::Secrets as SecretValues;
-use crate::answers::{Answers, HypervisorKind, LabProfile, MASK, Reach, Secret, Vm, VmSource, load};
+use crate::answers::{Answers, Connection, HypervisorKind, LabProfile, MASK, Secret, Vm, VmSource, load};
 use crate::exit::WrongUsage;
 use crate::node::ssh;
 use crate::node::target::Target;
 use crate::node::{At, Output, Pair, quote};
 use crate::pair::facts::{self, Depth, Facts};
+use crate::pair::guest::imported;
 use crate::pair::guest::masked;
-use crate::pair::guest::taken;
 use crate::pair::vm_id::VmId;
 use crate::plan::Plan;
 use crate::plan::platform::{self, Platform};
 use crate::plan::secrets::Secrets;
 use crate::plan::step::Catalog;
 use crate::plan::template::Templates;
-use crate::plan::variables::{Found, Source, language};
+use crate::plan::variables::{StableFacts, VariableSource, language};
 use crate::run::config::{self, Config};
 use crate::run::event::{Event, StepName};
 use crate::run::failure::{refused, unanswered};
@@ -97,8 +97,8 @@ impl GlobalOptions {
     }
 
     /// How to log in to a machine; `None` for the one that hapair itself runs on.
-    pub fn target(&self, reach: &Reach, known_hosts: PathBuf) -> Option<Target> {
-        let Reach::Ssh { user, host, port } = reach else { return None };
+    pub fn target(&self, reach: &Connection, known_hosts: PathBuf) -> Option<Target> {
+        let Connection::Ssh { user, host, port } = reach else { return None };
         Some(Target {
             user: user.clone(),
             host: host.clone(),
@@ -131,14 +131,14 @@ pub struct Setup {
     pub platforms: Vec<Platform>,
     /// The cluster's state folder; may not exist yet.
     pub state: PathBuf,
-    pub places: GlobalOptions,
-    /// Preflight checks to skip; see [`crate::judge::preflight::checks::may_ignore`].
+    pub global_options: GlobalOptions,
+    /// Preflight checks to skip; see [`crate::diagnosis::preflight::checks::may_ignore`].
     pub ignore: Vec<String>,
     /// Warnings that the user has just read on the wizard's last screen. An install records them in its journal, but
     /// does not show them again.
     pub told: Vec<String>,
     /// Open connections, to be reused the next time the nodes are contacted.
-    pub opened: connect::Opened,
+    pub opened: connect::CachedConnections,
 }
 
 /// What was found on the two nodes.
@@ -149,22 +149,22 @@ pub struct Survey {
     /// The platform of both nodes.
     pub platform: Platform,
     /// The findings that go into the plan.
-    pub found: Found,
+    pub found: StableFacts,
     /// Each node's own record.
     pub records: [NodeRecord; 2],
 }
 
 impl Setup {
     /// Reads and validates an answers file, the steps and the templates, without contacting a node.
-    pub fn load(answers: &Path, places: GlobalOptions, secrets: SecretValues) -> Result<Self> {
-        Self::open(&config::Source::File(answers.to_owned()), places, secrets, Purpose::Offline)
+    pub fn load(answers: &Path, global_options: GlobalOptions, secrets: SecretValues) -> Result<Self> {
+        Self::open(&config::Source::File(answers.to_owned()), global_options, secrets, Purpose::Offline)
     }
 
-    fn configured(mut loaded: load::Loaded, config: Config, places: GlobalOptions) -> Result<Self> {
+    fn configured(mut loaded: load::Loaded, config: Config, global_options: GlobalOptions) -> Result<Self> {
         if config.secrets == SecretValues::Leave {
             hide_guest_secrets(&mut loaded.answers);
         }
-        let mut setup = Self::new(loaded.answers, places)?;
+        let mut setup = Self::new(loaded.answers, global_options)?;
         setup.config = Some(config);
         setup.warnings = loaded.warnings;
         setup.from_environment = loaded.from_environment;
@@ -175,19 +175,19 @@ impl Setup {
     ///
     /// # Errors
     /// When a step or a template is invalid.
-    pub fn new(mut answers: Answers, places: GlobalOptions) -> Result<Self> {
-        if let Some(machines) = places.lab {
+    pub fn new(mut answers: Answers, global_options: GlobalOptions) -> Result<Self> {
+        if let Some(machines) = global_options.lab {
             answers.rehearse_on(machines);
         }
         // Load both in parallel, because parsing them is most of the work of a command that needs no node.
         let (catalog, templates) = std::thread::scope(|scope| {
-            let templates = scope.spawn(|| Templates::load(places.templates_dir.as_deref()));
-            let catalog = Catalog::load(places.steps_dir.as_deref());
+            let templates = scope.spawn(|| Templates::load(global_options.templates_dir.as_deref()));
+            let catalog = Catalog::load(global_options.steps_dir.as_deref());
             (catalog, templates.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
         });
         let (catalog, templates) = (catalog?, templates?);
         let platforms = Platform::load(&catalog.platforms)?;
-        let state = state::folder(places.state_dir.as_deref(), &answers.cluster)?;
+        let state = state::folder(global_options.state_dir.as_deref(), &answers.cluster)?;
         Ok(Self {
             answers,
             config: None,
@@ -197,10 +197,10 @@ impl Setup {
             templates,
             platforms,
             state,
-            places,
+            global_options,
             ignore: Vec::new(),
             told: Vec::new(),
-            opened: connect::Opened::default(),
+            opened: connect::CachedConnections::default(),
         })
     }
 
@@ -226,14 +226,14 @@ impl Setup {
 
     /// The node that hapair itself runs on.
     pub fn local(&self) -> Option<At> {
-        At::BOTH.into_iter().find(|at| self.answers.nodes[*at].ssh == Reach::Local)
+        At::BOTH.into_iter().find(|at| self.answers.nodes[*at].ssh == Connection::Local)
     }
 
     /// The command line of a hapair command for this pair, to be shown to the user.
     pub fn command(&self, name: &str) -> String {
         match &self.config {
             Some(config) => command_line(name, &config.options),
-            None => self.places.command(name, Path::new("FILE")),
+            None => self.global_options.command(name, Path::new("FILE")),
         }
     }
 
@@ -285,7 +285,7 @@ impl Setup {
     /// supported (4).
     pub fn survey(&self, pair: &Pair, depth: Depth) -> Result<Survey> {
         let (facts, records) = self.read(pair, depth)?;
-        self.judged(facts, records)
+        self.survey_from_facts(facts, records)
     }
 
     /// Reads the facts of both nodes and the records that hapair keeps there, in parallel and with one round trip to each.
@@ -293,13 +293,14 @@ impl Setup {
     /// # Errors
     /// A [`Failure`](crate::run::failure::Failure) with exit code 5 when a node can't be reached.
     pub fn read(&self, pair: &Pair, depth: Depth) -> Result<([Facts; 2], [NodeRecord; 2])> {
-        let mut reads = facts::reads_of(depth);
+        let mut reads = facts::reads_at_depth(depth);
         reads.push(record::read(&self.answers.storage.resource));
         let [first, second] = pair.read_both([&reads, &reads]).map_err(unanswered(pair))?;
         let parsed = |at: At, mut outputs: Vec<Output>| -> Result<(Facts, NodeRecord)> {
             let record = record::parse(&outputs.pop().unwrap_or_default());
             record.refuse_unfit_answers(&self.answers, at)?;
-            let facts = facts::judge_of(depth, &outputs).with_context(|| format!("surveying {}", pair.at(at).name))?;
+            let facts =
+                facts::evaluate_at_depth(depth, &outputs).with_context(|| format!("surveying {}", pair.at(at).name))?;
             Ok((facts, if pair.absent() == Some(at) { NodeRecord::default() } else { record }))
         };
         let ((first, first_record), (second, second_record)) = (parsed(At::First, first)?, parsed(At::Second, second)?);
@@ -310,10 +311,10 @@ impl Setup {
     ///
     /// # Errors
     /// A [`Failure`](crate::run::failure::Failure) when a release is not supported (4).
-    pub fn judged(&self, facts: [Facts; 2], records: [NodeRecord; 2]) -> Result<Survey> {
+    pub fn survey_from_facts(&self, facts: [Facts; 2], records: [NodeRecord; 2]) -> Result<Survey> {
         let platform = self.platform(&facts)?;
         let mut found =
-            Found { is_joining: records[0].single.is_some() && !self.answers.is_single(), ..self.found(&facts) };
+            StableFacts { is_joining: records[0].single.is_some() && !self.answers.is_single(), ..self.found(&facts) };
         // The survey can't list the VMs under Heartbeat 2, so on that platform all VMs are identified by name.
         for vm in self.answers.vms.iter().filter(|_| platform.messaging == "corosync") {
             found.vm_ids.entry(vm.name.clone()).or_insert(VmId::random()?);
@@ -350,17 +351,17 @@ impl Setup {
     }
 
     /// Selects the facts that go into the plan.
-    pub fn found(&self, facts: &[Facts; 2]) -> Found {
+    pub fn found(&self, facts: &[Facts; 2]) -> StableFacts {
         let port = |at: At| {
             let node = &self.answers.nodes[at];
             facts[at].other_ssh_port(node.address, &node.ssh).filter(|_| !node.later)
         };
         let resources = facts.each_ref().map(|facts| {
-            let ours = facts.presence.messaging().is(&self.answers.cluster, &self.answers.names());
+            let ours = facts.presence.messaging().matches(&self.answers.cluster, &self.answers.names());
             facts.presence.cib_primitives.filter(|_| ours)
         });
         let id_of = |vm: &str| facts::vm_identity::id_of(facts.each_ref().map(|facts| &facts.vm_identities), vm);
-        Found {
+        StableFacts {
             new_node: At::BOTH.into_iter().find(|at| resources[*at].is_none() && resources[at.peer()] > Some(0)),
             vm_identities: facts::vm_identity::of_pair(facts.each_ref().map(|facts| &facts.vm_identities)),
             defined: facts.iter().flat_map(|facts| facts.vm_identities.defined.iter().cloned()).collect(),
@@ -370,7 +371,11 @@ impl Setup {
             has_checks: facts.iter().any(|facts| facts.has_checks),
             has_watchdog: facts.iter().any(|facts| facts.has_watchdog),
             lacks_nftables: facts.iter().any(|facts| facts.virtualization == "uml"),
-            processor: if facts[0].cpu.like(&facts[1].cpu) { facts[0].cpu.signature.clone() } else { String::new() },
+            processor: if facts[0].cpu.is_compatible_with(&facts[1].cpu) {
+                facts[0].cpu.signature.clone()
+            } else {
+                String::new()
+            },
             is_joining: false,
             vm_ids: self.answers.vms.iter().filter_map(|vm| Some((vm.name.clone(), id_of(&vm.name)?))).collect(),
             has_same_uuid: !self.answers.is_single() && facts[0].has_host_uuid_of(&facts[1]),
@@ -378,10 +383,11 @@ impl Setup {
             // Both nodes have the same files, but in the middle of an install only one may have them.
             drbd_minors: facts.iter().rev().flat_map(|facts| facts.presence.drbd_minors.iter().cloned()).collect(),
             drbd_version: facts.iter().find_map(|facts| facts.kernel.drbd.clone()),
-            link_bytes_per_second: first_copy::reported(&self.answers, facts).unwrap_or_default(),
+            link_bytes_per_second: first_copy::reported_link_speed(&self.answers, facts).unwrap_or_default(),
             // Under Xen a node does not see all features of its processor, and its guests are handled in another way.
-            common_cpu: (self.answers.hypervisor.kind == HypervisorKind::Kvm && !facts[0].cpu.like(&facts[1].cpu))
-                .then(|| facts[0].cpu.common_for_guests(&facts[1].cpu)),
+            common_cpu: (self.answers.hypervisor.kind == HypervisorKind::Kvm
+                && !facts[0].cpu.is_compatible_with(&facts[1].cpu))
+            .then(|| facts[0].cpu.common_for_guests(&facts[1].cpu)),
         }
     }
 
@@ -390,10 +396,10 @@ impl Setup {
     ///
     /// # Errors
     /// When there is no such platform.
-    pub fn offline(&self) -> Result<(Platform, Found)> {
+    pub fn offline(&self) -> Result<(Platform, StableFacts)> {
         let id = if self.answers.platform == "auto" { "debian-12" } else { &self.answers.platform };
         let platform = Platform::named(id, &self.platforms).map_err(anyhow::Error::msg)?;
-        Ok((platform.clone(), Found::default()))
+        Ok((platform.clone(), StableFacts::default()))
     }
 
     /// The plan for a platform and what was found.
@@ -401,7 +407,7 @@ impl Setup {
     /// # Errors
     /// A [`Failure`](crate::run::failure::Failure) with exit code 4 when the platform does not support an answer. Another error when a
     /// step or template uses a variable that does not exist.
-    pub fn plan(&self, platform: &Platform, found: &Found, secrets: &Secrets) -> Result<Plan> {
+    pub fn plan(&self, platform: &Platform, found: &StableFacts, secrets: &Secrets) -> Result<Plan> {
         self.plan_of(&self.answers, platform, found, secrets)
     }
 
@@ -410,7 +416,7 @@ impl Setup {
     ///
     /// # Errors
     /// As [`Setup::plan`].
-    pub fn plan_by_hand(&self, platform: &Platform, found: &Found) -> Result<Plan> {
+    pub fn plan_by_hand(&self, platform: &Platform, found: &StableFacts) -> Result<Plan> {
         self.require_pair("a script is made only for two nodes")?;
         let mut answers = self.answers.clone();
         for (number, (_, secret)) in answers.secrets().into_iter().enumerate() {
@@ -424,7 +430,7 @@ impl Setup {
     ///
     /// # Errors
     /// As [`Setup::plan`].
-    pub fn shown_plan(&self, platform: &Platform, found: &Found) -> Result<Plan> {
+    pub fn shown_plan(&self, platform: &Platform, found: &StableFacts) -> Result<Plan> {
         let mut answers = self.answers.clone();
         answers.fencing.method = answers.fencing.method.masked();
         answers.secrets().into_iter().for_each(|(_, secret)| *secret = Secret::new(MASK));
@@ -432,7 +438,7 @@ impl Setup {
         self.plan_of(&answers, platform, found, &Secrets::placeholders())
     }
 
-    fn plan_of(&self, answers: &Answers, platform: &Platform, found: &Found, secrets: &Secrets) -> Result<Plan> {
+    fn plan_of(&self, answers: &Answers, platform: &Platform, found: &StableFacts, secrets: &Secrets) -> Result<Plan> {
         let unknown = |vm: &&Vm| vm.disks().iter().any(|disk| disk.bytes == 0);
         if let Some(vm) = answers.vms.iter().find(unknown) {
             let what = format!("the size of a disk of {} is unknown: its image has not been read", vm.name);
@@ -440,13 +446,13 @@ impl Setup {
         }
         for vm in &answers.vms {
             // A VM that is already defined in the cluster is accepted as it is.
-            let read = if found.defined.contains(&vm.name) { taken::read } else { taken::describe };
+            let read = if found.defined.contains(&vm.name) { imported::read } else { imported::describe };
             let why = vm.definition().and_then(|own| read(language(answers), &own.text).err().map(|why| (own, why)));
             if let Some((own, why)) = why {
                 return Err(refused(None, format!("{}: {}: {why}", vm.name, own.path), "correct that file").into());
             }
         }
-        let source = Source { answers, platform, secrets, found };
+        let source = VariableSource { answers, platform, secrets, found };
         let each = std::iter::once(None).chain(answers.vms.iter().map(Some));
         let mut wrong: Vec<String> = each.flat_map(|vm| platform.unsupported(&source.choices(vm))).collect();
         wrong.dedup();

@@ -41,7 +41,7 @@ pub fn make(folder: &Path) -> Result<()> {
 
 /// Reads a JSON file in the folder; `None` if the file does not exist. `damaged` tells the user what to do when the
 /// file can't be parsed.
-pub fn kept<T: DeserializeOwned>(folder: &Path, name: &str, damaged: &str) -> Result<Option<T>> {
+pub fn load_json<T: DeserializeOwned>(folder: &Path, name: &str, damaged: &str) -> Result<Option<T>> {
     let path = folder.join(name);
     match fs::read_to_string(&path) {
         Ok(text) => {
@@ -53,7 +53,7 @@ pub fn kept<T: DeserializeOwned>(folder: &Path, name: &str, damaged: &str) -> Re
 }
 
 /// Writes a file of the folder atomically, synced to disk and readable by its owner only.
-pub fn keep(folder: &Path, name: &str, content: &impl Serialize) -> Result<()> {
+pub fn save_json(folder: &Path, name: &str, content: &impl Serialize) -> Result<()> {
     let path = folder.join(name);
     let write = || {
         atomic::write(&path, &serde_json::to_vec_pretty(content)?, 0o600)?;

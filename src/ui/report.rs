@@ -31,7 +31,7 @@ pub enum Format {
 }
 
 /// Chooses the reporter for this process. A terminal that can't move its cursor gets plain lines.
-pub fn choose_here(format: Format) -> Box<dyn Sink> {
+pub fn choose_reporter(format: Format) -> Box<dyn Sink> {
     match format {
         Format::Json => Box::new(json::Json::stdout()),
         Format::Text if terminal::can_draw() => Box::new(tty::Tty::stderr()),

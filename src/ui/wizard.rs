@@ -39,9 +39,9 @@ use self::machines::Machines;
 use self::question::{Kind, Question, Reply, as_typed};
 use crate::answers::design::Design;
 use crate::answers::load::net;
-use crate::answers::{Fix, Reach, fields};
-use crate::node::Lost;
-use crate::node::host_key::Meeting;
+use crate::answers::{Connection, Fix, fields};
+use crate::node::TransportError;
+use crate::node::host_key::KeyStatus;
 use crate::pair::facts::Facts;
 use crate::plan::step::Catalog;
 use crate::run::failure::unreachable;
@@ -52,7 +52,7 @@ use crate::ui::report::style::Tone;
 const MACHINES: [&str; 3] = ["nodes[0]", "nodes[1]", "witness"];
 
 /// Everything that a question depends on.
-pub(crate) struct Known<'a> {
+pub(crate) struct QuestionContext<'a> {
     /// Answers so far.
     pub(crate) draft: &'a Draft,
     /// What was found on the machines.
@@ -69,7 +69,7 @@ pub(crate) struct Known<'a> {
     installed: Option<Design>,
 }
 
-impl Known<'_> {
+impl QuestionContext<'_> {
     /// The next question, if anything is left to decide.
     fn next(&self) -> Option<Question> {
         let is_pair = self.draft.machines() == 2;
@@ -142,7 +142,7 @@ pub struct Wizard<'a> {
     /// wizard.
     entered: BTreeMap<String, Option<String>>,
     /// How the machines were reached, and the facts gathered from them.
-    found: Option<([Reach; 2], [Facts; 2])>,
+    found: Option<([Connection; 2], [Facts; 2])>,
 }
 
 impl<'a> Wizard<'a> {
@@ -179,22 +179,22 @@ impl<'a> Wizard<'a> {
     pub fn ask(&mut self) -> Result<[Facts; 2]> {
         loop {
             // Connect to every machine named so far before asking the next question.
-            if !self.meet_all()? {
+            if !self.connect_all()? {
                 continue;
             }
             if let Some(question) = hosts::reach(&self.draft) {
-                self.put(&question)?;
+                self.ask_question(&question)?;
                 continue;
             }
             let Some(facts) = self.survey()? else { continue };
-            self.take_names(&facts)?;
-            self.take_design()?;
+            self.adopt_host_names(&facts)?;
+            self.adopt_installed_design()?;
             if self.draft.machines() == 2 && (!self.probe_bmc(&facts)? || !self.find_cables(&facts)?) {
                 continue;
             }
             self.pin_certificates(&facts)?;
             let Some(question) = self.next(&facts) else { return Ok(facts) };
-            self.put(&question)?;
+            self.ask_question(&question)?;
         }
     }
 
@@ -210,11 +210,11 @@ impl<'a> Wizard<'a> {
     }
 
     fn next(&self, facts: &[Facts; 2]) -> Option<Question> {
-        self.known(&addresses::foreseen(&self.draft, facts)).next()
+        self.known(&addresses::facts_with_planned_addresses(&self.draft, facts)).next()
     }
 
-    fn known<'b>(&'b self, facts: &'b [Facts; 2]) -> Known<'b> {
-        Known {
+    fn known<'b>(&'b self, facts: &'b [Facts; 2]) -> QuestionContext<'b> {
+        QuestionContext {
             draft: &self.draft,
             facts,
             catalog: self.catalog,
@@ -253,16 +253,16 @@ impl<'a> Wizard<'a> {
     ///
     /// # Errors
     /// As [`Wizard::ask`].
-    pub fn put(&mut self, question: &Question) -> Result<()> {
+    pub fn ask_question(&mut self, question: &Question) -> Result<()> {
         let draft = &self.draft;
-        match self.asker.ask(question, &|values| draft.judge(values))? {
+        match self.asker.ask(question, &|values| draft.evaluate(values))? {
             Reply::Values(values) => {
                 let next = self.draft.with(&values)?;
                 self.history.push(std::mem::replace(&mut self.draft, next));
             }
             Reply::Back => {
                 if !self.back() {
-                    self.asker.say(Tone::Faint, "This is the first question. Ctrl-C quits; nothing was changed.");
+                    self.asker.print(Tone::Faint, "This is the first question. Ctrl-C quits; nothing was changed.");
                 }
             }
         }
@@ -271,34 +271,34 @@ impl<'a> Wizard<'a> {
 
     /// Asks a yes-or-no question that is not part of the answers. Esc means no.
     fn confirm(&mut self, question: &Question) -> Result<bool> {
-        Ok(self.asker.ask(question, &|_| Ok(()))?.says("yes"))
+        Ok(self.asker.ask(question, &|_| Ok(()))?.sets_note_to("yes"))
     }
 
     /// How a machine is reached before the install. `section` is one of [`MACHINES`].
-    fn reach(&self, section: &str) -> Option<Reach> {
+    fn reach(&self, section: &str) -> Option<Connection> {
         let login = |key: &str| self.draft.get(&format!("{section}.{key}"));
         net::reach(&login("initial_ssh").or_else(|| login("ssh"))?).ok()
     }
 
     /// Connects to the machines that have been named. Returns `false` if a question has to be asked again.
-    fn meet_all(&mut self) -> Result<bool> {
+    fn connect_all(&mut self) -> Result<bool> {
         let is_pair = self.draft.machines() == 2;
         for section in MACHINES.into_iter().take(if is_pair { MACHINES.len() } else { 1 }) {
             let Some(reach) = self.reach(section) else { continue };
             let name = format!("{reach:?}");
             if let Some(accepted) = self.entered.get(&name).cloned() {
                 // The user went back and named the machine again, so its host key is already accepted.
-                self.keep_key(section, accepted)?;
+                self.store_host_key(section, accepted)?;
                 continue;
             }
-            match self.meet(section, &reach)? {
+            match self.connect(section, &reach)? {
                 Ok(()) => {
                     let accepted = self.draft.get(&format!("{section}.host_key"));
                     // Read the login again, because `meet` may have changed it to root.
                     self.entered.insert(format!("{:?}", self.reach(section).unwrap_or(reach)), accepted);
                 }
                 Err(why) => {
-                    self.ask_again(&shown(&reach), &why, &Lost::Unreachable(why.clone()))?;
+                    self.ask_again(&describe_reach(&reach), &why, &TransportError::Unreachable(why.clone()))?;
                     return Ok(false);
                 }
             }
@@ -308,19 +308,19 @@ impl<'a> Wizard<'a> {
 
     /// Reports why a machine can't be used, and goes back to the last question. Fails if there is no earlier question,
     /// which means that the machine came from the given answers.
-    fn ask_again(&mut self, who: &str, why: &str, lost: &Lost) -> Result<()> {
-        self.asker.say(Tone::Bad, why);
+    fn ask_again(&mut self, who: &str, why: &str, lost: &TransportError) -> Result<()> {
+        self.asker.print(Tone::Bad, why);
         if self.back() { Ok(()) } else { Err(unreachable(who, lost).into()) }
     }
 
     /// Checks host key, login and sudo. The inner error is a message for the user: the question is asked again.
-    fn meet(&mut self, section: &str, reach: &Reach) -> Result<Result<(), String>> {
-        let who = shown(reach);
+    fn connect(&mut self, section: &str, reach: &Connection) -> Result<Result<(), String>> {
+        let who = describe_reach(reach);
         let expected = self.draft.get(&format!("{section}.host_key"));
-        let keys = match self.wait(&format!("connecting to {who}"), |machines| machines.meet(reach))? {
+        let keys = match self.wait(&format!("connecting to {who}"), |machines| machines.check_host_key(reach))? {
             Err(lost) => return Ok(Err(format!("{who} {lost}"))),
-            Ok(Meeting::Known) => return self.enter(section, reach),
-            Ok(Meeting::Unknown(keys)) => keys,
+            Ok(KeyStatus::Known) => return self.log_in(section, reach),
+            Ok(KeyStatus::Unknown(keys)) => keys,
         };
         let Some(best) = keys.first() else { return Ok(Err(format!("{who} offers no host key."))) };
         // Show, compare and store a single key: a man in the middle could offer the right key along with keys of their
@@ -332,13 +332,13 @@ impl<'a> Wizard<'a> {
             };
             same
         } else {
-            self.asker.say(Tone::Warning, &format!("The host key of {who} is not known yet:"));
-            self.asker.say(Tone::Plain, &format!("  {} {}", best.kind, best.fingerprint));
+            self.asker.print(Tone::Warning, &format!("The host key of {who} is not known yet:"));
+            self.asker.print(Tone::Plain, &format!("  {} {}", best.kind, best.fingerprint));
             let file = best.file();
             let compare =
                 format!("Compare it with what this prints on the machine's own console: ssh-keygen -lf {file}");
-            self.asker.say(Tone::Faint, &compare);
-            if !self.confirm(&hosts::is_its_key(&who, &file))? {
+            self.asker.print(Tone::Faint, &compare);
+            if !self.confirm(&hosts::confirm_host_key(&who, &file))? {
                 return Ok(Err(format!("The host key of {who} was not accepted; nothing was sent there.")));
             }
             best
@@ -346,12 +346,12 @@ impl<'a> Wizard<'a> {
         if let Err(lost) = self.machines.accept(reach, compared) {
             return Ok(Err(lost.to_string()));
         }
-        self.keep_key(section, Some(compared.fingerprint.clone()))?;
-        self.enter(section, reach)
+        self.store_host_key(section, Some(compared.fingerprint.clone()))?;
+        self.log_in(section, reach)
     }
 
     /// Adds an accepted host key to the answers, so that the file also works when hapair runs on another machine.
-    fn keep_key(&mut self, section: &str, accepted: Option<String>) -> Result<()> {
+    fn store_host_key(&mut self, section: &str, accepted: Option<String>) -> Result<()> {
         let path = format!("{section}.host_key");
         if let (Some(fingerprint), false) = (accepted, self.draft.has(&path)) {
             self.draft = self.draft.with(&vec![(path, fingerprint)])?;
@@ -369,26 +369,29 @@ impl<'a> Wizard<'a> {
         if let Some((_, facts)) = self.found.as_ref().filter(|(reaches, _)| *reaches == [left.clone(), right.clone()]) {
             return Ok(Some(facts.clone()));
         }
-        let what = format!("inspecting {}", [shown(&left), shown(&right)][..count].join(" and "));
+        let what = format!("inspecting {}", [describe_reach(&left), describe_reach(&right)][..count].join(" and "));
         match self.wait(&what, |machines| machines.survey([&left, &right]))? {
             Ok(facts) => {
                 for (reach, facts) in [&left, &right].into_iter().zip(&facts[..count]) {
-                    self.asker.say(Tone::Faint, &format!("{}: {}, {}", shown(reach), facts.hostname, facts.summary()));
+                    self.asker.print(
+                        Tone::Faint,
+                        &format!("{}: {}, {}", describe_reach(reach), facts.hostname, facts.summary()),
+                    );
                 }
                 self.installed = self.find_design()?;
                 self.found = Some(([left, right], facts.clone()));
                 Ok(Some(facts))
             }
             Err((n, why)) => {
-                let who = shown(if n == 0 { &left } else { &right });
-                self.ask_again(&who, &format!("{who} {why}"), &Lost::Dropped(why))?;
+                let who = describe_reach(if n == 0 { &left } else { &right });
+                self.ask_again(&who, &format!("{who} {why}"), &TransportError::Dropped(why))?;
                 Ok(None)
             }
         }
     }
 
     /// Uses the machines' host names as node names without asking, if they are suitable.
-    fn take_names(&mut self, facts: &[Facts; 2]) -> Result<()> {
+    fn adopt_host_names(&mut self, facts: &[Facts; 2]) -> Result<()> {
         if (0..2).any(|n| self.draft.has(&format!("nodes[{n}].name"))) {
             return Ok(());
         }
@@ -402,10 +405,10 @@ impl<'a> Wizard<'a> {
 }
 
 /// `root@192.0.2.1`, or `this machine`.
-fn shown(reach: &Reach) -> String {
+fn describe_reach(reach: &Connection) -> String {
     match reach {
-        Reach::Local => "this machine".to_owned(),
-        ssh @ Reach::Ssh { .. } => ssh.to_string(),
+        Connection::Local => "this machine".to_owned(),
+        ssh @ Connection::Ssh { .. } => ssh.to_string(),
     }
 }
 

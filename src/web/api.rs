@@ -5,12 +5,12 @@ use serde_json::{Value, json};
 use super::forms::Form;
 use super::{roles, uploads};
 
-fn named(schema: &str) -> Value {
+fn schema_ref(schema: &str) -> Value {
     json!({"$ref": format!("#/components/schemas/{schema}")})
 }
 
 fn list_of(schema: &str) -> Value {
-    json!({"type": "array", "items": named(schema)})
+    json!({"type": "array", "items": schema_ref(schema)})
 }
 
 fn endpoint(id: &str, summary: &str, status: &str, schema: &Value) -> Value {
@@ -29,7 +29,7 @@ fn object(properties: &Value) -> Value {
 pub(super) fn description(forms: &[Form]) -> Value {
     let (text, integer, flag) = (json!({"type": "string"}), json!({"type": "integer"}), json!({"type": "boolean"}));
     let in_path = |name: &str, schema: Value| json!([{"name": name, "in": "path", "required": true, "schema": schema}]);
-    let mut upload = endpoint("upload", "Send an ISO or an image to this node", "201", &named("Upload"));
+    let mut upload = endpoint("upload", "Send an ISO or an image to this node", "201", &schema_ref("Upload"));
     let file = json!({"schema": {"type": "string", "format": "binary", "minLength": 1}});
     upload["requestBody"] = json!({"required": true, "content": {"application/octet-stream": file}});
     let mut paths = json!({
@@ -37,7 +37,7 @@ pub(super) fn description(forms: &[Form]) -> Value {
         "/api/jobs": {"get": endpoint("jobs", "Your latest jobs on this node, without their output", "200", &list_of("Job"))},
         "/api/jobs/{id}": {
             "parameters": in_path("id", json!({"type": "integer", "minimum": 0, "maximum": usize::MAX})),
-            "get": endpoint("job", "One job; it has ended when it has an exit code", "200", &named("Job")),
+            "get": endpoint("job", "One job; it has ended when it has an exit code", "200", &schema_ref("Job")),
         },
         "/api/uploads": {"get": endpoint("uploads", "The files that were sent to this node", "200", &list_of("Upload"))},
         "/api/uploads/{name}": {
@@ -56,10 +56,10 @@ pub(super) fn description(forms: &[Form]) -> Value {
     for form in forms {
         schemas[form.id] = form.schema();
         for (verb, status, result) in [("preview", "200", "Preview"), ("run", "202", "Job")] {
-            let mut post = endpoint(&format!("{verb}-{}", form.id), &form.about, status, &named(result));
+            let mut post = endpoint(&format!("{verb}-{}", form.id), &form.about, status, &schema_ref(result));
             post["tags"] = json!([if roles::is_for_operators(form.id) { "operator" } else { "administrator" }]);
             post["requestBody"] =
-                json!({"required": true, "content": {"application/json": {"schema": named(form.id)}}});
+                json!({"required": true, "content": {"application/json": {"schema": schema_ref(form.id)}}});
             paths[format!("/api/{verb}/{}", form.id)] = json!({"post": post});
         }
     }

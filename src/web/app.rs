@@ -29,7 +29,7 @@ static PAGES: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/src/web/html");
 const SLOTS: usize = 16;
 
 /// How users are authenticated.
-pub(super) enum Door {
+pub(super) enum AccessMode {
     /// By a secret token, which is the first segment of every path.
     Address {
         token: String,
@@ -39,7 +39,7 @@ pub(super) enum Door {
 }
 
 pub(super) struct App {
-    pub(super) door: Door,
+    pub(super) door: AccessMode,
     pub(super) poller: Arc<Poller>,
     pub(super) runs: Runs,
     pub(super) forms: Vec<Form>,
@@ -52,16 +52,21 @@ pub(super) struct App {
 }
 
 impl App {
-    pub(super) fn new(source: &Source, places: GlobalOptions, door: Door, cli: &clap::Command) -> Result<Self> {
+    pub(super) fn new(
+        source: &Source,
+        global_options: GlobalOptions,
+        door: AccessMode,
+        cli: &clap::Command,
+    ) -> Result<Self> {
         let mut tera = Tera::new();
         tera.autoescape_on(vec![".html"]);
         let pages = PAGES.files().filter_map(|file| Some((file.path().to_str()?, file.contents_utf8()?)));
         tera.add_raw_templates(pages).map_err(|error| anyhow!("a page can't be read: {error}"))?;
-        let is_service = matches!(door, Door::Login(_));
+        let is_service = matches!(door, AccessMode::Login(_));
         Ok(Self {
             door,
-            pair_options: places.options(source),
-            poller: Arc::new(Poller::new(source, places, is_service)?),
+            pair_options: global_options.options(source),
+            poller: Arc::new(Poller::new(source, global_options, is_service)?),
             // Job ids start at the current time, so that after a restart an API client can't mistake another job for
             // its own.
             runs: Runs::after(if is_service { jiff::Timestamp::now().as_millisecond().try_into()? } else { 0 }),
@@ -73,7 +78,7 @@ impl App {
 
     /// The prefix of every URL path.
     pub(super) fn root(&self) -> String {
-        if let Door::Address { token, .. } = &self.door { format!("/{token}/") } else { "/".to_owned() }
+        if let AccessMode::Address { token, .. } = &self.door { format!("/{token}/") } else { "/".to_owned() }
     }
 
     /// Renders a template with the fields of `values`.
@@ -94,13 +99,13 @@ impl App {
 }
 
 /// One authenticated request.
-pub(super) struct Visit<'a> {
+pub(super) struct RequestContext<'a> {
     pub(super) app: &'a App,
     pub(super) person: Person,
     pub(super) client: &'a Client,
 }
 
-impl Visit<'_> {
+impl RequestContext<'_> {
     /// Acquires a permit to start a process that talks to the nodes.
     pub(super) fn slot(&self) -> Reply<OwnedSemaphorePermit> {
         let busy = || format!("{SLOTS} previews, runs and consoles are open already: close one, or wait");

@@ -12,9 +12,9 @@ use crate::run::audit::{Entry, Topic};
 /// The time window of the limits below.
 const HOUR: Duration = Duration::from_secs(3600);
 /// How many entries of one kind are written per hour; further entries are only counted.
-const MOST_ENTRIES: u32 = 20;
+const MAX_ENTRIES: u32 = 20;
 /// How many runs one operator may start per hour. Every run is logged, so further runs are refused.
-const MOST_RUNS: u32 = 600;
+const MAX_RUNS: u32 = 600;
 
 /// What has happened in the current hour.
 #[derive(Default)]
@@ -67,14 +67,14 @@ impl Tally {
         };
         let count = self.entries.entry((name.to_owned(), topic, sort)).or_default();
         *count = count.saturating_add(1);
-        let note = if *count == MOST_ENTRIES { " (for up to an hour, further ones are only counted)" } else { "" };
-        (*count <= MOST_ENTRIES).then(|| Entry::Web { user: name.to_owned(), topic, text: text + note })
+        let note = if *count == MAX_ENTRIES { " (for up to an hour, further ones are only counted)" } else { "" };
+        (*count <= MAX_ENTRIES).then(|| Entry::Web { user: name.to_owned(), topic, text: text + note })
     }
 
     fn count_run(&mut self, name: &str) -> Reply<()> {
         let count = self.runs.entry(name.to_owned()).or_default();
-        if *count >= MOST_RUNS {
-            let why = format!("An operator may start {MOST_RUNS} runs an hour on each node. Try again later.");
+        if *count >= MAX_RUNS {
+            let why = format!("An operator may start {MAX_RUNS} runs an hour on each node. Try again later.");
             return Err(Refusal(StatusCode::TOO_MANY_REQUESTS, why));
         }
         *count += 1;
@@ -87,7 +87,7 @@ impl Tally {
             topic,
             text: format!("{sort} {count} times in the last hour"),
         };
-        self.entries.into_iter().filter(|(_, count)| *count > MOST_ENTRIES).map(sum).collect()
+        self.entries.into_iter().filter(|(_, count)| *count > MAX_ENTRIES).map(sum).collect()
     }
 }
 

@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use axum::http::header::LOCATION;
 use serde_json::json;
 
-use super::app::{App, Door, Visit};
+use super::app::{AccessMode, App, RequestContext};
 use super::call::{Answer, Client, Refusal, Reply, Request, Stage};
 use super::roles::Person;
 use super::{api, console, operations, pages, uploads};
@@ -22,7 +22,7 @@ const RECHECK: Duration = Duration::from_millis(500);
 
 /// Serves one connection until it ends.
 pub(super) fn serve(app: &App, stream: &UnixStream) {
-    let answer = read(stream).and_then(|(client, request)| admit(app, &client, request, stream));
+    let answer = read(stream).and_then(|(client, request)| authorize_and_handle(app, &client, request, stream));
     if let Some(answer) = answer.unwrap_or_else(|Refusal(status, why)| Some(Answer::text(status, why))) {
         // The browser may have gone.
         let _ = answer.send(stream);
@@ -36,19 +36,24 @@ fn read(stream: &UnixStream) -> Reply<(Client, Request)> {
 }
 
 /// Authorizes and handles a request. Returns `None` if the response has already been sent.
-fn admit(app: &App, client: &Client, mut request: Request, stream: &UnixStream) -> Reply<Option<Answer>> {
+fn authorize_and_handle(
+    app: &App,
+    client: &Client,
+    mut request: Request,
+    stream: &UnixStream,
+) -> Reply<Option<Answer>> {
     let identify = || match &app.door {
-        Door::Address { read_only, .. } => Ok(Person::with_address(*read_only)),
-        Door::Login(logins) => logins.identify(client),
+        AccessMode::Address { read_only, .. } => Ok(Person::with_address(*read_only)),
+        AccessMode::Login(logins) => logins.identify(client),
     };
     let is_page = matches!(
         request,
         Request::Overview(_) | Request::Vm(..) | Request::Node(..) | Request::History | Request::Run(_)
     );
     let person = match (&app.door, &request) {
-        (Door::Login(_), Request::LoginPage) => return app.render("login.html", json!({})).map(Some),
-        (Door::Login(logins), Request::Login(values)) => return logins.begin(client, values).map(Some),
-        (Door::Login(logins), Request::Logout) => return Ok(Some(logins.end(client))),
+        (AccessMode::Login(_), Request::LoginPage) => return app.render("login.html", json!({})).map(Some),
+        (AccessMode::Login(logins), Request::Login(values)) => return logins.log_in(client, values).map(Some),
+        (AccessMode::Login(logins), Request::Logout) => return Ok(Some(logins.log_out(client))),
         _ => match identify() {
             Err(Refusal(StatusCode::UNAUTHORIZED, why)) if is_page => {
                 return Ok(Some(Answer::text(StatusCode::SEE_OTHER, why).with(&LOCATION, "/login")));
@@ -56,9 +61,9 @@ fn admit(app: &App, client: &Client, mut request: Request, stream: &UnixStream) 
             other => other?,
         },
     };
-    let visit = Visit { app, person, client };
+    let visit = RequestContext { app, person, client };
     if let Request::Operation(Stage::DryRun | Stage::Job, id, values) = &mut request {
-        *values = operations::find(app, id)?.typed(values).map_err(Refusal::invalid)?;
+        *values = operations::find(app, id)?.values_from_json(values).map_err(Refusal::invalid)?;
     }
     visit
         .person
@@ -72,7 +77,7 @@ fn admit(app: &App, client: &Client, mut request: Request, stream: &UnixStream) 
     ticker::during(RECHECK, recheck, || answer(&visit, request, stream))
 }
 
-fn answer(visit: &Visit<'_>, request: Request, stream: &UnixStream) -> Reply<Option<Answer>> {
+fn answer(visit: &RequestContext<'_>, request: Request, stream: &UnixStream) -> Reply<Option<Answer>> {
     let found = |value: serde_json::Value| Answer::json(StatusCode::OK, &value);
     Ok(Some(match request {
         Request::Overview(query) => pages::overview(visit, &query)?,

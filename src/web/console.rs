@@ -7,7 +7,7 @@ use std::os::unix::net::UnixStream;
 use axum::http::StatusCode;
 use rustix::event::{PollFd, PollFlags, poll};
 
-use super::app::Visit;
+use super::app::RequestContext;
 use super::call::{Answer, Console, Refusal, Reply};
 use crate::command::vm::screen;
 use crate::node::child;
@@ -15,7 +15,7 @@ use crate::run::audit::Topic;
 
 /// Relays a console until it ends. If there is no screen, the connection is still accepted and the response's text
 /// gives the reason, because JavaScript can't read the body of a refused WebSocket.
-pub(super) fn serve(visit: &Visit<'_>, kind: Console, vm: &str, stream: &UnixStream) -> Reply<()> {
+pub(super) fn serve(visit: &RequestContext<'_>, kind: Console, vm: &str, stream: &UnixStream) -> Reply<()> {
     let setup = visit.app.poller.latest().setup;
     setup.answers.vm(vm).ok_or_else(|| Refusal::not_found("This pair has no such VM."))?;
     let _slot = visit.slot()?;

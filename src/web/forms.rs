@@ -143,7 +143,7 @@ impl Form {
     }
 
     /// Converts the JSON values of an API request to the strings that a form would send.
-    pub(super) fn typed(&self, given: &Values) -> Result<Values, String> {
+    pub(super) fn values_from_json(&self, given: &Values) -> Result<Values, String> {
         let one = |(name, text): (&String, &String)| {
             let field = self.fields.iter().find(|field| field.name == *name);
             let (is_flag, choices) = field.map_or((false, &[][..]), |field| (field.kind == Kind::Flag, &field.choices));

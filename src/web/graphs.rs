@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::command::status::figures::{percent, rate, size};
 use crate::node::{At, Pair};
 use crate::pair::metrics::history::{History, SPANS, series};
-use crate::pair::metrics::real;
+use crate::pair::metrics::to_f64;
 
 /// The height of a graph's `viewBox`. The width is the number of time slots.
 const HEIGHT: f64 = 100.0;
@@ -21,14 +21,14 @@ struct Graph {
     least: f64,
 }
 
-const OF_A_MACHINE: &[Graph] = &[
+const MACHINE_GRAPHS: &[Graph] = &[
     Graph { title: "Processor", lines: &[(0, "")], words: percent, least: 1.0 },
     Graph { title: "Memory", lines: &[(1, "")], words: size, least: 1_048_576.0 },
     Graph { title: "Disks", lines: &[(2, "read"), (3, "written")], words: rate, least: 65_536.0 },
     Graph { title: "Network", lines: &[(4, "received"), (5, "sent")], words: rate, least: 65_536.0 },
 ];
 
-const OF_A_POOL: &[Graph] = &[Graph { title: "Pool", lines: &[(0, "used"), (1, "size")], words: size, least: 1.0 }];
+const POOL_GRAPHS: &[Graph] = &[Graph { title: "Pool", lines: &[(0, "used"), (1, "size")], words: size, least: 1.0 }];
 
 /// The VM or node that the graphs describe.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,8 +44,8 @@ pub(super) fn read(pair: &Pair, subject: &Subject) -> Value {
         pair.at(at).exec(&History::read(name)).map(|it| History::parse(&it.text())).unwrap_or_default()
     };
     let sources = match subject {
-        Subject::Vm(name) => vec![(At::both(|at| of(at, &format!("vm-{name}"))).to_vec(), OF_A_MACHINE)],
-        Subject::Node(number) => [("node", OF_A_MACHINE), ("pool", OF_A_POOL)]
+        Subject::Vm(name) => vec![(At::both(|at| of(at, &format!("vm-{name}"))).to_vec(), MACHINE_GRAPHS)],
+        Subject::Node(number) => [("node", MACHINE_GRAPHS), ("pool", POOL_GRAPHS)]
             .map(|(name, graphs)| (vec![of(At::BOTH[*number], name)], graphs))
             .to_vec(),
     };
@@ -79,7 +79,7 @@ impl Graph {
 /// The SVG path of one line, with gaps where no node has a sample.
 fn path(slots: &[Option<[f64; 6]>], place: usize, top: f64) -> String {
     let (mut text, mut is_down) = (String::new(), false);
-    for (left, slot) in (0..).map(real).zip(slots) {
+    for (left, slot) in (0..).map(to_f64).zip(slots) {
         if let Some(y) = slot.map(|values| HEIGHT - values[place] / top * HEIGHT) {
             let _ = if is_down { write!(text, "L{} {y:.1}", left + 1.0) } else { write!(text, "M{left} {y:.1}h1") };
         }
@@ -95,11 +95,11 @@ mod tests {
     #[test]
     fn a_gap_stays_a_gap_and_nothing_leaves_the_frame() {
         let slots = [Some([0.5; 6]), Some([1.0; 6]), None, Some([0.0; 6]), None];
-        let graph = OF_A_MACHINE[0].draw(&slots).expect("a graph");
+        let graph = MACHINE_GRAPHS[0].draw(&slots).expect("a graph");
         assert_eq!(
             graph["lines"][0],
             json!({"name": "", "path": "M0 50.0h1L2 0.0M3 100.0h1", "last": "0 %", "peak": "100 %"})
         );
-        assert_eq!(OF_A_MACHINE[0].draw(&[None]), None);
+        assert_eq!(MACHINE_GRAPHS[0].draw(&[None]), None);
     }
 }

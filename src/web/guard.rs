@@ -10,7 +10,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use subtle::ConstantTimeEq as _;
 
-use super::app::Door;
+use super::app::AccessMode;
 use super::call::{self, Client, Refusal, Reply};
 use super::front::{Caller, Front};
 use super::login::COOKIE;
@@ -84,7 +84,7 @@ fn admit(Caller { front, client }: &Caller, request: &Request) -> Reply<()> {
     // cookie that another site could exploit.
     let (mut scheme, mut needs_origin) = ("https://", acts && client.cookie.is_some());
     if let Front::Own(app) = front
-        && let Door::Address { token, read_only } = &app.door
+        && let AccessMode::Address { token, read_only } = &app.door
     {
         if !is_loopback(host) {
             return forbid("Open this page as 127.0.0.1 or localhost.");

@@ -23,7 +23,7 @@ use crate::{random, time};
 pub(super) const COOKIE: &str = "__Host-hapair=";
 const LIFETIME: Duration = Duration::from_secs(12 * 3600);
 /// Logged in place of an unknown user name, which may be a password typed into the wrong field.
-const STRANGER: &str = "somebody";
+const UNKNOWN_USER: &str = "somebody";
 
 pub(super) struct Logins {
     peer: Peer,
@@ -64,7 +64,7 @@ impl Logins {
         Self { peer, open: Mutex::default(), attempts: Mutex::new(Attempts { by_address, by_name }) }
     }
 
-    pub(super) fn begin(&self, client: &Client, values: &Values) -> Reply {
+    pub(super) fn log_in(&self, client: &Client, values: &Values) -> Reply {
         let field = |name: &str| values.get(name).map_or("", String::as_str);
         let (name, address) = (format!("{:.40}", field("name").trim().to_lowercase()), author("", client));
         // Handle one login at a time: hashing a password takes memory, and concurrent guesses must not all pass the
@@ -77,7 +77,7 @@ impl Logins {
         }
         let users = user_file::read()?;
         let user = users.get(&name);
-        let has_password = secrets::is_password(user.and_then(|it| it.password.as_deref()), field("password"));
+        let has_password = secrets::verify_password(user.and_then(|it| it.password.as_deref()), field("password"));
         let seconds = Timestamp::now().as_second().unsigned_abs();
         let period =
             user.and_then(|it| it.totp.as_ref()).map(|key| secrets::period_of_code(key, field("code"), seconds));
@@ -89,7 +89,7 @@ impl Logins {
             };
         let refuse = |status: StatusCode, why: &str| {
             let what = format!("could not log in: {why}");
-            audit::write(user.map_or(STRANGER, |_| &name), client, Topic::FailedLogin, &what);
+            audit::write(user.map_or(UNKNOWN_USER, |_| &name), client, Topic::FailedLogin, &what);
             Err(Refusal(status, why.to_owned()))
         };
         let why = match user.filter(|_| is_proved) {
@@ -112,7 +112,7 @@ impl Logins {
         refuse(StatusCode::UNAUTHORIZED, why)
     }
 
-    pub(super) fn end(&self, client: &Client) -> Answer {
+    pub(super) fn log_out(&self, client: &Client) -> Answer {
         if let Some((name, ..)) = client.cookie.as_ref().and_then(|it| locked(&self.open).remove(&secrets::digest(it)))
         {
             audit::write(&name, client, Topic::Login, "has logged out");
@@ -141,7 +141,7 @@ fn by_token(client: &Client, users: &Users, token: &str) -> Reply<Person> {
         Err(Refusal(status, why.to_owned()))
     };
     let Some((name, user, token)) = found else {
-        return refuse(STRANGER, StatusCode::UNAUTHORIZED, "This token is unknown, or was revoked.");
+        return refuse(UNKNOWN_USER, StatusCode::UNAUTHORIZED, "This token is unknown, or was revoked.");
     };
     if user.is_locked {
         refuse(name, StatusCode::UNAUTHORIZED, "The user of this token is locked.")

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use serde_json::{Value, json};
 
-use super::app::{App, Visit};
+use super::app::{App, RequestContext};
 use super::call::{Answer, Refusal, Reply, Stage};
 use super::forms::{Form, Values};
 use super::runs::Run;
@@ -27,7 +27,7 @@ fn command(app: &App, form: &Form, values: &Values) -> Reply<(Vec<String>, Strin
     Ok((words, line))
 }
 
-pub(super) fn serve(visit: &Visit<'_>, stage: Stage, id: &str, values: &Values) -> Reply {
+pub(super) fn serve(visit: &RequestContext<'_>, stage: Stage, id: &str, values: &Values) -> Reply {
     let (app, form) = (visit.app, find(visit.app, id)?);
     match stage {
         Stage::Form if !form.fields.is_empty() => fields(app, form, values),
@@ -59,7 +59,7 @@ fn fields(app: &App, form: &Form, values: &Values) -> Reply {
     )
 }
 
-fn preview(visit: &Visit<'_>, form: &Form, values: &Values) -> Reply<Value> {
+fn preview(visit: &RequestContext<'_>, form: &Form, values: &Values) -> Reply<Value> {
     let ((mut words, line), _slot) = (command(visit.app, form, values)?, visit.slot()?);
     words.push("--dry-run".to_owned());
     let output = child::output(&words)?;
@@ -74,7 +74,7 @@ fn preview(visit: &Visit<'_>, form: &Form, values: &Values) -> Reply<Value> {
     }))
 }
 
-fn start(visit: &Visit<'_>, form: &Form, values: &Values) -> Reply<Run> {
+fn start(visit: &RequestContext<'_>, form: &Form, values: &Values) -> Reply<Run> {
     let ((words, line), slot) = (command(visit.app, form, values)?, visit.slot()?);
     if let Some(name) = visit.person.name.as_ref().filter(|_| !visit.person.is_administrator()) {
         super::audit::count_run(name)?;

@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use axum::http::header::CONTENT_DISPOSITION;
 use serde_json::{Value, json};
 
-use super::app::{App, Visit};
+use super::app::{App, RequestContext};
 use super::call::{Answer, Refusal, Reply};
 use super::forms::Values;
 use super::graphs::Subject;
@@ -22,7 +22,7 @@ const STALE: u64 = 30;
 const COLUMNS: [&str; 7] = ["Name", "State", "Node", "Processor", "Memory", "Disks", "Network"];
 
 /// The values that every page has. `pair` is null until the nodes have answered for the first time.
-fn frame(Visit { app, person, client }: &Visit<'_>) -> Value {
+fn common_values(RequestContext { app, person, client }: &RequestContext<'_>) -> Value {
     let (latest, running) = (app.poller.watch(), app.runs.unfinished_of(person));
     let age = latest.overview.as_ref().map(|(_, made)| made.elapsed().as_secs());
     json!({
@@ -46,9 +46,9 @@ fn named(list: &Value, name: &str) -> Value {
     list.as_array().and_then(|list| list.iter().find(|entry| entry["name"] == name)).cloned().unwrap_or_default()
 }
 
-pub(super) fn overview(visit: &Visit<'_>, query: &Values) -> Reply {
+pub(super) fn overview(visit: &RequestContext<'_>, query: &Values) -> Reply {
     let app = visit.app;
-    let mut page = frame(visit);
+    let mut page = common_values(visit);
     let column = COLUMNS.iter().position(|name| query.get("sort").is_some_and(|sort| sort == name)).unwrap_or(0);
     let mut rows = page["pair"]["vms"].as_array().cloned().unwrap_or_default();
     let text = |vm: &Value, key: &str| vm.pointer(key).and_then(Value::as_str).map(str::to_owned);
@@ -61,8 +61,8 @@ pub(super) fn overview(visit: &Visit<'_>, query: &Values) -> Reply {
     }
     (page["rows"], page["columns"], page["sort"]) = (json!(rows), json!(COLUMNS), json!(COLUMNS[column]));
     let problems = page.pointer_mut("/pair/problems").and_then(Value::as_array_mut).into_iter().flatten();
-    for mend in problems.filter_map(|problem| problem["cause"]["mend"].as_array_mut()).flatten() {
-        mend["button"] = button(app, mend["command"].as_str().unwrap_or_default());
+    for remedy in problems.filter_map(|problem| problem["cause"]["mend"].as_array_mut()).flatten() {
+        remedy["button"] = button(app, remedy["command"].as_str().unwrap_or_default());
     }
     page["uploads"] =
         json!((visit.person.name.is_some() && visit.person.is_administrator()).then(|| uploads::list(app)));
@@ -81,9 +81,9 @@ fn add_graphs(app: &App, page: &mut Value, subject: Subject, query: &Values) {
     (page["graphs"], page["span"]) = (named(&app.poller.detail(Detail::Graphs(subject)), span), json!(span));
 }
 
-pub(super) fn vm(visit: &Visit<'_>, name: &str, query: &Values) -> Reply {
+pub(super) fn vm(visit: &RequestContext<'_>, name: &str, query: &Values) -> Reply {
     let app = visit.app;
-    let mut page = frame(visit);
+    let mut page = common_values(visit);
     page["vm"] = named(&page["pair"]["vms"], name);
     page["listed"] = named(&app.poller.detail(Detail::Listing)["vms"], name);
     if !page["vm"].is_null() {
@@ -96,21 +96,21 @@ pub(super) fn vm(visit: &Visit<'_>, name: &str, query: &Values) -> Reply {
     app.render("vm.html", page)
 }
 
-pub(super) fn node(visit: &Visit<'_>, name: &str, query: &Values) -> Reply {
+pub(super) fn node(visit: &RequestContext<'_>, name: &str, query: &Values) -> Reply {
     let app = visit.app;
     let number = app.poller.latest().setup.answers.names().iter().position(|node| *node == name);
     let subject = Subject::Node(number.ok_or_else(|| Refusal::not_found("This pair has no such node."))?);
-    let mut page = frame(visit);
+    let mut page = common_values(visit);
     add_graphs(app, &mut page, subject, query);
     page["node"] = named(&page["pair"]["nodes"], name);
     page["name"] = json!(name);
     app.render("node.html", page)
 }
 
-pub(super) fn history(visit: &Visit<'_>) -> Reply {
+pub(super) fn history(visit: &RequestContext<'_>) -> Reply {
     let app = visit.app;
     let setup = app.poller.latest().setup;
-    let mut page = frame(visit);
+    let mut page = common_values(visit);
     page["journal"] = history::read(&setup)?;
     page["events"] = json!(*app.poller.detail(Detail::Events));
     page["started_here"] = json!(app.runs.all(&visit.person));
@@ -118,15 +118,15 @@ pub(super) fn history(visit: &Visit<'_>) -> Reply {
 }
 
 /// Serves the support report as a download.
-pub(super) fn report(visit: &Visit<'_>) -> Reply {
+pub(super) fn report(visit: &RequestContext<'_>) -> Reply {
     let (setup, _slot) = (visit.app.poller.latest().setup, visit.slot()?);
     let file = format!("attachment; filename=\"{}\"", report::file_name(&setup));
     Ok(Answer::text(StatusCode::OK, report::text(&setup, report::DAYS)?).with(&CONTENT_DISPOSITION, &file))
 }
 
-pub(super) fn run(visit: &Visit<'_>, id: usize) -> Reply {
+pub(super) fn run(visit: &RequestContext<'_>, id: usize) -> Reply {
     let app = visit.app;
-    let mut page = frame(visit);
+    let mut page = common_values(visit);
     page["run"] = json!(app.runs.get(id, &visit.person)?);
     app.render("run.html", page)
 }

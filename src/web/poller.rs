@@ -13,33 +13,33 @@ use crate::command::status::monitor::Monitor;
 use crate::command::status::overview::Overview;
 use crate::command::vm::list;
 use crate::command::{events, report};
-use crate::judge::status::ClusterStatus;
-use crate::judge::timeline::Event;
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::timeline::Event;
 use crate::run::config::Source;
 use crate::run::setup::{GlobalOptions, Purpose, Setup};
 
 /// The time from the start of one query to the start of the next, unless the nodes take longer.
 const INTERVAL: Duration = Duration::from_secs(2);
 /// The maximum pause between queries. After a slow query, the poller pauses three times as long as the query took.
-const LONGEST_REST: Duration = Duration::from_secs(15);
+const MAX_PAUSE: Duration = Duration::from_secs(15);
 /// The time between two reads of a [`Detail`].
 const DETAIL_INTERVAL: Duration = Duration::from_secs(60);
 /// The size limit of the detail cache; more than the number of pages that are ever open at once.
-const MOST_DETAILS: usize = 200;
+const MAX_DETAILS: usize = 200;
 /// The limit on the History page for each person's activities of one kind, and for the cluster's events.
-const MOST_EVENTS: usize = 300;
+const MAX_EVENTS: usize = 300;
 /// The web service on a node stops polling once nobody has viewed a page for this long.
 const UNWATCHED: Duration = Duration::from_secs(20);
 const TICK: Duration = Duration::from_millis(200);
 
 pub(super) struct Poller {
     source: Source,
-    places: GlobalOptions,
+    global_options: GlobalOptions,
     may_sleep: bool,
     latest: Mutex<Latest>,
     /// Notified when somebody views a page.
     news: Condvar,
-    details: Mutex<BTreeMap<Detail, Kept>>,
+    details: Mutex<BTreeMap<Detail, CachedDetail>>,
 }
 
 /// Data that is only read while a page shows it.
@@ -53,7 +53,7 @@ pub(super) enum Detail {
 }
 
 #[derive(Default)]
-struct Kept {
+struct CachedDetail {
     value: Arc<Value>,
     is_wanted: bool,
     read: Option<Instant>,
@@ -73,9 +73,9 @@ pub(super) struct Latest {
 }
 
 impl Poller {
-    pub(super) fn new(source: &Source, places: GlobalOptions, may_sleep: bool) -> Result<Self> {
+    pub(super) fn new(source: &Source, global_options: GlobalOptions, may_sleep: bool) -> Result<Self> {
         let latest = Latest {
-            setup: load(source, &places, Purpose::AsWritten)?,
+            setup: load(source, &global_options, Purpose::AsWritten)?,
             answers_error: None,
             overview: None,
             status: Arc::default(),
@@ -84,7 +84,7 @@ impl Poller {
         };
         Ok(Self {
             source: source.clone(),
-            places,
+            global_options,
             may_sleep,
             news: Condvar::new(),
             latest: Mutex::new(latest),
@@ -132,7 +132,7 @@ impl Poller {
     /// Returns the cached detail, or null, and schedules a refresh if the cached value is old.
     pub(super) fn detail(&self, detail: Detail) -> Arc<Value> {
         let mut all = self.details();
-        if all.len() > MOST_DETAILS {
+        if all.len() > MAX_DETAILS {
             all.clear();
         }
         let kept = all.entry(detail).or_default();
@@ -146,7 +146,7 @@ impl Poller {
         self.details().values_mut().for_each(|kept| kept.read = None);
     }
 
-    fn details(&self) -> MutexGuard<'_, BTreeMap<Detail, Kept>> {
+    fn details(&self) -> MutexGuard<'_, BTreeMap<Detail, CachedDetail>> {
         self.details.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -172,7 +172,7 @@ impl Poller {
                 // A node that is down must not delay the first query.
                 let result = load(
                     &self.source,
-                    &self.places,
+                    &self.global_options,
                     if revision.is_some() { Purpose::Follow } else { Purpose::AsWritten },
                 );
                 self.lock().answers_error = result.as_ref().err().map(|error| format!("{error:#}"));
@@ -186,13 +186,13 @@ impl Poller {
                 self.publish(&setup, status, looked);
                 self.lock().is_outdated = true;
             };
-            let status = monitor.look(&on_loss);
+            let status = monitor.query(&on_loss);
             let (looked, took) = (Instant::now(), began.elapsed());
             let reported = status.nodes.iter().flatten().filter_map(|node| node.notes.get("revision").cloned()).max();
             self.lock().is_outdated |= reported > revision;
             revision = reported.max(revision);
             self.publish(&setup, status, looked);
-            let rest = INTERVAL.saturating_sub(took).max(3 * took).min(LONGEST_REST);
+            let rest = INTERVAL.saturating_sub(took).max(3 * took).min(MAX_PAUSE);
             while looked.elapsed() < rest && !std::mem::take(&mut self.lock().is_outdated) {
                 std::thread::sleep(TICK);
                 monitor.ping(&on_loss);
@@ -212,7 +212,7 @@ impl Poller {
         loop {
             self.await_watcher();
             std::thread::sleep(TICK);
-            let is_due = |(detail, kept): (&Detail, &mut Kept)| {
+            let is_due = |(detail, kept): (&Detail, &mut CachedDetail)| {
                 let is_due =
                     std::mem::take(&mut kept.is_wanted) && kept.read.is_none_or(|at| at.elapsed() >= DETAIL_INTERVAL);
                 is_due.then(|| {
@@ -234,8 +234,8 @@ impl Poller {
 impl Detail {
     fn read(&self, setup: &Setup) -> Result<Value> {
         Ok(match self {
-            Self::Listing => json!(list::query(&setup.answers, &setup.connect_what_answers()?)?),
-            Self::Graphs(subject) => graphs::read(&setup.connect_what_answers()?, subject),
+            Self::Listing => json!(list::query(&setup.answers, &setup.connect_available_read_only()?)?),
+            Self::Graphs(subject) => graphs::read(&setup.connect_available_read_only()?, subject),
             Self::Events => {
                 let (all, away) = events::query(setup, report::DAYS)?;
                 let [lines, people] = [false, true].map(|is_by_people| {
@@ -254,19 +254,19 @@ fn latest<'a>(events: impl DoubleEndedIterator<Item = &'a Event>) -> Vec<[String
     let has_room = |event: &&'a Event| {
         let count = counts.entry((event.kind == "run", &event.actor)).or_insert(0);
         *count += 1;
-        *count <= MOST_EVENTS
+        *count <= MAX_EVENTS
     };
     events.rev().filter(has_room).map(events::describe).collect()
 }
 
 /// Loads the answers without resolving secrets, which monitoring does not need.
-fn load(source: &Source, places: &GlobalOptions, purpose: Purpose) -> Result<Arc<Setup>> {
-    Ok(Arc::new(Setup::open(source, places.clone(), Secrets::Leave, purpose)?))
+fn load(source: &Source, global_options: &GlobalOptions, purpose: Purpose) -> Result<Arc<Setup>> {
+    Ok(Arc::new(Setup::open(source, global_options.clone(), Secrets::Leave, purpose)?))
 }
 
 #[test]
 fn a_flood_pushes_only_its_own_kind_off_the_history() {
-    use crate::judge::timeline::Activity;
+    use crate::diagnosis::timeline::Activity;
     let event = |person: &str, activity: Activity| Event {
         time: jiff::Timestamp::UNIX_EPOCH,
         kind: "run",
@@ -279,6 +279,6 @@ fn a_flood_pushes_only_its_own_kind_off_the_history() {
     };
     let mut events = vec![event("ann", Activity::Attempt), event("bob", Activity::Change)];
     events.extend(vec![event("bob", Activity::Attempt); 1000]);
-    let beyond_the_flood: Vec<_> = latest(events.iter()).into_iter().skip(MOST_EVENTS).map(|[_, text]| text).collect();
+    let beyond_the_flood: Vec<_> = latest(events.iter()).into_iter().skip(MAX_EVENTS).map(|[_, text]| text).collect();
     assert_eq!(beyond_the_flood, ["bob Change", "ann Attempt"]);
 }

@@ -10,7 +10,7 @@ pub(super) const FORGED: &str = "This request does not come from hapair's own pa
 
 /// The operations that an operator may run, each with the fields allowed besides the VM's name and the confirmation.
 /// None of these operations takes a path, a bridge or a definition.
-const OF_OPERATORS: &[(&str, &[&str])] = &[
+const OPERATOR_OPERATIONS: &[(&str, &[&str])] = &[
     ("vm-start", &[]),
     ("vm-stop", &[]),
     ("vm-power-off", &[]),
@@ -30,7 +30,7 @@ pub(super) struct Person {
 }
 
 pub(super) fn is_for_operators(operation: &str) -> bool {
-    OF_OPERATORS.iter().any(|(id, _)| *id == operation)
+    OPERATOR_OPERATIONS.iter().any(|(id, _)| *id == operation)
 }
 
 impl Person {
@@ -66,7 +66,7 @@ impl Person {
             _ if self.name.is_none() => READ_ONLY.to_owned(),
             Request::Console(_, vm) if self.operates(vm) => return Ok(()),
             Request::Console(_, vm) => format!("The consoles of {vm:?} are for its operators."),
-            Request::Operation(_, id, values) => match OF_OPERATORS.iter().find(|(known, _)| known == id) {
+            Request::Operation(_, id, values) => match OPERATOR_OPERATIONS.iter().find(|(known, _)| known == id) {
                 None => format!("{id:?} is for administrators."),
                 Some((_, fields)) => {
                     let vm = values.get("name").map_or("", String::as_str);

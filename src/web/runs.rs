@@ -14,7 +14,7 @@ use crate::ui::report::plain::Plain;
 use crate::ui::report::words;
 
 /// How many finished runs are kept; the journal has the rest.
-const KEPT: usize = 50;
+const MAX_FINISHED_RUNS: usize = 50;
 /// How many lines of output are kept for each run.
 const LINES: usize = 1000;
 
@@ -36,7 +36,7 @@ pub(super) struct Run {
 }
 
 #[derive(Clone)]
-struct Shared(Arc<Mutex<Run>>);
+struct SharedRun(Arc<Mutex<Run>>);
 
 impl Run {
     pub(super) fn new(title: String, command: String, person: &Person) -> Self {
@@ -44,13 +44,13 @@ impl Run {
     }
 
     /// Whether this person may see the run. Access is restricted because the output may show files of the nodes.
-    fn is_for(&self, person: &Person) -> bool {
+    fn is_visible_to(&self, person: &Person) -> bool {
         person.is_administrator() || self.user == person.name
     }
 }
 
 /// The runs, and the id that precedes the first run's id.
-pub(super) struct Runs(Mutex<Vec<Shared>>, usize);
+pub(super) struct Runs(Mutex<Vec<SharedRun>>, usize);
 
 impl Runs {
     pub(super) fn after(number: usize) -> Self {
@@ -66,9 +66,9 @@ impl Runs {
     ) -> Run {
         let mut runs = self.lock();
         let id = runs.last().map_or(self.1, |last| last.lock().id) + 1;
-        runs.retain(|run| run.lock().id + KEPT > id || run.is_unfinished());
+        runs.retain(|run| run.lock().id + MAX_FINISHED_RUNS > id || run.is_unfinished());
         let begun = Run { id, process: process.id(), ..run };
-        let run = Shared(Arc::new(Mutex::new(begun.clone())));
+        let run = SharedRun(Arc::new(Mutex::new(begun.clone())));
         runs.push(run.clone());
         std::thread::spawn(move || {
             run.clone().follow(output);
@@ -81,14 +81,14 @@ impl Runs {
 
     pub(super) fn get(&self, id: usize, person: &Person) -> Reply<Run> {
         let run = self.lock().iter().find(|run| run.lock().id == id).map(|run| run.lock().clone());
-        run.filter(|run| run.is_for(person))
+        run.filter(|run| run.is_visible_to(person))
             .ok_or_else(|| Refusal::not_found("This run is no longer kept, or not yours; see the history."))
     }
 
     /// The runs that this person may see, latest first, without their output.
     pub(super) fn all(&self, person: &Person) -> Vec<Run> {
-        let brief = |run: &Shared| Run { output: VecDeque::new(), ..run.lock().clone() };
-        self.lock().iter().rev().map(brief).filter(|run| run.is_for(person)).collect()
+        let brief = |run: &SharedRun| Run { output: VecDeque::new(), ..run.lock().clone() };
+        self.lock().iter().rev().map(brief).filter(|run| run.is_visible_to(person)).collect()
     }
 
     pub(super) fn unfinished(&self) -> Vec<Run> {
@@ -99,12 +99,12 @@ impl Runs {
         self.all(person).into_iter().filter(|run| run.exit_code.is_none()).collect()
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<Shared>> {
+    fn lock(&self) -> MutexGuard<'_, Vec<SharedRun>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Shared {
+impl SharedRun {
     fn lock(&self) -> MutexGuard<'_, Run> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -139,7 +139,7 @@ impl Shared {
 }
 
 /// Each write must consist of whole lines.
-impl Write for Shared {
+impl Write for SharedRun {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let output = &mut self.lock().output;
         output.extend(String::from_utf8_lossy(bytes).lines().map(str::to_owned));

@@ -14,7 +14,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::sync::Semaphore;
 
 /// Far below the usual limit of 1024 open files, because the connections to the nodes need some too.
-const MOST_CONNECTIONS: usize = 100;
+const MAX_CONNECTIONS: usize = 100;
 
 /// The timeout for request headers, which also limits the idle time between requests. A page sends two requests a
 /// second.
@@ -26,7 +26,7 @@ const LINGER: Timespec = Timespec { tv_sec: 2, tv_nsec: 0 };
 
 /// Never returns.
 pub(super) async fn serve(mut listener: impl Listener<Io: AsFd>, router: Router) {
-    let slots = Arc::new(Semaphore::new(MOST_CONNECTIONS));
+    let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     while let Ok(slot) = Arc::clone(&slots).acquire_owned().await {
         let (stream, _) = listener.accept().await;
         let service = TowerToHyperService::new(router.clone());

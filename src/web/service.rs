@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 
-use super::app::{App, Door};
+use super::app::{AccessMode, App};
 use super::front::Front;
 use super::login::Logins;
 use super::poller::Poller;
@@ -40,7 +40,7 @@ pub enum Part {
 }
 
 /// Runs one part of the service. Only [`Part::Exchange`] returns on success.
-pub fn run(part: &Part, places: GlobalOptions, cli: &clap::Command) -> Result<()> {
+pub fn run(part: &Part, global_options: GlobalOptions, cli: &clap::Command) -> Result<()> {
     match part {
         Part::Front { socket, broker } => {
             tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
@@ -57,13 +57,13 @@ pub fn run(part: &Part, places: GlobalOptions, cli: &clap::Command) -> Result<()
         Part::Broker { socket, second_address } => {
             let peer = user_file::Peer { second_address: *second_address };
             let logins = Logins::new(peer);
-            let app = Arc::new(App::new(&Source::ThisNode, places, Door::Login(Box::new(logins)), cli)?);
-            uploads::tidy()?;
+            let app = Arc::new(App::new(&Source::ThisNode, global_options, AccessMode::Login(Box::new(logins)), cli)?);
+            uploads::remove_partial_uploads()?;
             Poller::start(&app.poller);
             std::thread::spawn(audit::sum_up_hourly);
             // Sync the users before the first request, which must not be checked against an old list while the peer is
             // reachable.
-            peer.follow();
+            peer.start_sync();
             listen(socket)?.incoming().try_for_each(|stream| {
                 let (app, stream) = (Arc::clone(&app), stream?);
                 std::thread::spawn(move || broker::serve(&app, &stream));

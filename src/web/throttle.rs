@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(3600);
-const MOST_KEYS: usize = 10_000;
+const MAX_KEYS: usize = 10_000;
 
 pub(super) struct Throttle {
     longest: Duration,
@@ -25,7 +25,7 @@ impl Throttle {
     pub(super) fn fail(&mut self, key: &str, now: Instant) {
         self.failures.retain(|_, (_, last)| now - *last < FORGOTTEN_AFTER);
         let count = self.failures.remove(key).map_or(1, |(count, _)| count.saturating_add(1));
-        if self.failures.len() >= MOST_KEYS {
+        if self.failures.len() >= MAX_KEYS {
             let least = self.failures.values().copied().min();
             self.failures.retain(|_, it| Some(*it) != least);
         }

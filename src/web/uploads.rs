@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 use serde_json::{Value, json};
 
-use super::app::{App, Visit};
+use super::app::{App, RequestContext};
 use super::call::{Answer, Refusal, Reply};
 use crate::pair::device::bytes;
 use crate::run::audit::Topic;
@@ -47,13 +47,13 @@ pub(super) fn list(app: &App) -> Vec<Value> {
 }
 
 /// Deletes partial uploads left by a power failure. Called at startup.
-pub(super) fn tidy() -> io::Result<()> {
+pub(super) fn remove_partial_uploads() -> io::Result<()> {
     fs::create_dir_all(FOLDER)?;
     let mut parts = fs::read_dir(FOLDER)?.flatten().filter(|it| it.file_name().to_string_lossy().starts_with(".tmp"));
     parts.try_for_each(|part| fs::remove_file(part.path()))
 }
 
-pub(super) fn receive(visit: &Visit<'_>, name: &str, size: u64, stream: &UnixStream) -> Reply {
+pub(super) fn receive(visit: &RequestContext<'_>, name: &str, size: u64, stream: &UnixStream) -> Reply {
     let (path, _slot) = (path(name)?, visit.slot()?);
     let exists =
         || Refusal(StatusCode::CONFLICT, format!("There is already a file {name}; delete it, or rename yours."));
@@ -82,7 +82,7 @@ pub(super) fn receive(visit: &Visit<'_>, name: &str, size: u64, stream: &UnixStr
     Ok(Answer::json(StatusCode::CREATED, &entry(visit.app, name, size)))
 }
 
-pub(super) fn remove(visit: &Visit<'_>, name: &str) -> Reply {
+pub(super) fn remove(visit: &RequestContext<'_>, name: &str) -> Reply {
     fs::remove_file(path(name)?).map_err(|why| Refusal::not_found(format!("{name}: {why}")))?;
     visit.audit(Topic::Upload, &format!("has deleted the upload {name}"));
     Ok(Answer::json(StatusCode::OK, &json!(list(visit.app))))

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result};
 use rustix::fs::{FlockOperation, flock};
 
-use crate::command::say;
+use crate::command::print_message;
 use crate::features::users::accounts::{CONFIRMED, EXCHANGE, FILE, Users};
 use crate::node::Output;
 use crate::node::process::Process;
@@ -21,7 +21,7 @@ use crate::run::atomic;
 /// The interval between checks of the file, and between attempts to reach the peer.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// The interval between exchanges without a local change, in case the peer has a change that its own broker can't send.
-const ASKED_EVERY: Duration = Duration::from_secs(60);
+const SYNC_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) fn read() -> Result<Users> {
     Users::parse(&if fs::exists(FILE)? { fs::read(FILE)? } else { Vec::new() })
@@ -61,16 +61,17 @@ pub(super) struct Peer {
 
 impl Peer {
     /// Makes the first attempt at an exchange, and keeps the lists equal from then on, in the background.
-    pub(super) fn follow(self) {
+    pub(super) fn start_sync(self) {
         let attempt = move || {
-            let shared = self.exchange().inspect_err(|why| say(&format!("the users can't be exchanged: {why:#}")));
+            let shared =
+                self.exchange().inspect_err(|why| print_message(&format!("the users can't be exchanged: {why:#}")));
             (shared.ok().flatten(), Instant::now())
         };
         let (mut shared, mut asked) = attempt();
         std::thread::spawn(move || {
             loop {
                 std::thread::sleep(RETRY_AFTER);
-                if shared.is_none() || shared != read().ok() || asked.elapsed() >= ASKED_EVERY {
+                if shared.is_none() || shared != read().ok() || asked.elapsed() >= SYNC_INTERVAL {
                     (shared, asked) = attempt();
                 }
             }

@@ -11,7 +11,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use hapair::answers::fields::{Kind, Need};
+use hapair::answers::fields::{Kind, Requirement};
 use hapair::answers::{Answers, FencingMethod, LoadError, Loaded, Problems, Secrets, fields, load, schema};
 use hapair::command::plan;
 use hapair::run::setup::{GlobalOptions, Setup};
@@ -97,9 +97,9 @@ fn good_files_give_the_expected_plan() {
     let state = tempfile::tempdir().unwrap();
     let plan_of = |path: &Path| {
         let answers = read(&fs::read_to_string(path).unwrap()).unwrap().answers;
-        let places = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };
+        let global_options = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };
         let options = plan::Options { step: None, offline: true, format: plan::Format::Text };
-        (answers.storage.layout, plan::text(&Setup::new(answers, places).unwrap(), &options).unwrap())
+        (answers.storage.layout, plan::text(&Setup::new(answers, global_options).unwrap(), &options).unwrap())
     };
     let bases = ["per-vm", "tutorial"].map(|name| (name, plan_of(&folder("good").join(format!("{name}.yaml")))));
     let mut wrong = Vec::new();
@@ -121,8 +121,8 @@ fn no_plan_shows_the_password_of_a_guests_screen() {
     let state = tempfile::tempdir().unwrap();
     let answers = read(&fs::read_to_string(folder("good").join("existing.yaml")).unwrap()).unwrap().answers;
     assert!(answers.vms[0].definition().unwrap().text.contains("hunter2"));
-    let places = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };
-    let setup = Setup::new(answers, places).unwrap();
+    let global_options = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };
+    let setup = Setup::new(answers, global_options).unwrap();
     let plan = |format| plan::text(&setup, &plan::Options { step: None, offline: true, format }).unwrap();
     for format in [plan::Format::Text, plan::Format::Json, plan::Format::Sh] {
         assert!(!plan(format).contains("hunter2"), "{format:?}");
@@ -240,7 +240,7 @@ fn the_table_agrees_with_itself() {
     for field in fields::all() {
         assert_eq!(fields::all().filter(|other| other.path == field.path).count(), 1);
         assert!(field.doc.ends_with('.') && !field.doc.contains('|'), "{}", field.path);
-        if let Need::Default(text) = field.need {
+        if let Requirement::Default(text) = field.need {
             let Kind::Text(form) = field.kind else { panic!("{} has a default", field.path) };
             (form.check)(text).unwrap_or_else(|e| panic!("{}: default: {e}", field.path));
         }
@@ -269,7 +269,7 @@ fn the_schema_has_every_key() {
         }
         let found = schema.pointer(&pointer).unwrap_or_else(|| panic!("{}", field.path));
         assert_eq!(found["description"], field.doc, "{}", field.path);
-        assert_eq!(found.get("default").is_some(), matches!(field.need, Need::Default(_)));
+        assert_eq!(found.get("default").is_some(), matches!(field.need, Requirement::Default(_)));
     }
 }
 

@@ -57,7 +57,7 @@ fn pages() -> Vec<PathBuf> {
 }
 
 /// Whether the test exists, as a make target or as a file below tests/.
-fn there(test: &str) -> bool {
+fn test_exists(test: &str) -> bool {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let Some(target) = test.strip_prefix("make ") else { return root.join(test).is_file() };
     let makefile = fs::read_to_string(root.join("Makefile")).unwrap();
@@ -71,7 +71,7 @@ fn every_block_of_commands_names_its_test_or_says_why_there_is_none() {
         for block in blocks(&fs::read_to_string(&path).unwrap()) {
             count += 1;
             let why = block.before.strip_prefix("<!-- not run: ").and_then(|rest| rest.strip_suffix(" -->"));
-            let said = block.test().map_or(why.is_some_and(|why| why.len() > 10), there);
+            let said = block.test().map_or(why.is_some_and(|why| why.len() > 10), test_exists);
             assert!(said, "{}: who runs this?\n{}\n{}", path.display(), block.before, block.commands);
         }
     }
@@ -86,6 +86,9 @@ fn a_block_without_a_word_is_noticed() {
     assert_eq!((found[0].before.as_str(), found[0].test()), ("Do this:", None));
     assert_eq!(found[1].test(), Some("make test"));
     assert!(
-        there("make test") && !there("make tea") && there("tests/files/blocks.rs") && !there("tests/files/none.rs")
+        test_exists("make test")
+            && !test_exists("make tea")
+            && test_exists("tests/files/blocks.rs")
+            && !test_exists("tests/files/none.rs")
     );
 }

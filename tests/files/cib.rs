@@ -11,7 +11,7 @@ use hapair::node::{At, Output};
 use hapair::pair::fencing::object;
 use hapair::plan::action::Action;
 use hapair::plan::action::cib::Cib;
-use hapair::plan::action::{Act as _, Memory, ProbeOutputs, State};
+use hapair::plan::action::{Act as _, JournalFacts, ProbeOutputs, State};
 use hapair::plan::secrets::Secrets;
 use hapair::run::setup::{GlobalOptions, Setup};
 
@@ -260,10 +260,10 @@ fn a_device_that_became_another_one_keeps_nothing_of_the_one_before() {
         let cib = fencing(example);
         let orders = {
             let seen = [look()];
-            let memory = Memory::default();
+            let memory = JournalFacts::default();
             let seen = ProbeOutputs { outputs: [&seen, &seen], memory: &memory };
-            assert!(matches!(cib.judge(At::First, &seen), State::Drift(_)), "{example}");
-            cib.orders(At::First, &seen).unwrap()
+            assert!(matches!(cib.evaluate(At::First, &seen), State::Drift(_)), "{example}");
+            cib.writes(At::First, &seen).unwrap()
         };
         assert_eq!(orders.len(), 3, "two devices, and all of it: {example}");
         for order in orders {
@@ -280,9 +280,9 @@ fn a_device_that_became_another_one_keeps_nothing_of_the_one_before() {
         assert_eq!(agents(&after[0].text()), wanted, "{example}");
         let kept = |name: &str| after[0].text().contains(&format!("name=\"{name}\""));
         assert_eq!((kept("passwd"), kept("identity_file")), (wanted.0 > 0, wanted.1 > 0), "{example}");
-        let memory = Memory::default();
+        let memory = JournalFacts::default();
         let seen = ProbeOutputs { outputs: [&after, &after], memory: &memory };
-        assert_eq!(cib.judge(At::First, &seen), State::Satisfied, "{example}");
+        assert_eq!(cib.evaluate(At::First, &seen), State::Satisfied, "{example}");
         let (code, said) = on("crm_verify -V --xml-file /files/cib.xml");
         assert_eq!(code, 0, "{said}");
     }

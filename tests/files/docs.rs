@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use hapair::answers::load::Secrets as Values;
-use hapair::judge::status::trouble::Kind;
+use hapair::diagnosis::status::problem::Kind;
 
 pub(crate) fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Asserts that a generated page is up to date. `make docs` regenerates the page.
-pub(crate) fn current(name: &str, page: &str) {
+pub(crate) fn assert_up_to_date(name: &str, page: &str) {
     let path = root().join(name);
     if std::env::var_os("UPDATE_DOCS").is_some() {
         std::fs::write(&path, page).unwrap();
@@ -64,7 +64,7 @@ fn the_pages_name_files_and_pages_that_are_there() {
         let shown = path.display();
         // `steps/NN-id.yaml` and `steps/platform/<id>.yaml` are patterns.
         for name in named(&page).iter().filter(|name| !name.contains(|c: char| " <".contains(c) || c.is_uppercase())) {
-            assert!(there(name), "{shown} names {name}, which is not there");
+            assert!(path_exists(name), "{shown} names {name}, which is not there");
         }
         for link in page.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
             if link.contains("://") {
@@ -84,7 +84,7 @@ fn the_pages_name_files_and_pages_that_are_there() {
 }
 
 /// Whether a path exists. The path may contain a star after a prefix: `src/node/*.rs`, `src/plan/action/fencing*`.
-fn there(name: &str) -> bool {
+fn path_exists(name: &str) -> bool {
     let Some((begins, _)) = name.split_once('*') else { return root().join(name).exists() };
     let (folder, begins) = begins.rsplit_once('/').unwrap();
     let all = std::fs::read_dir(root().join(folder));
@@ -99,7 +99,7 @@ fn heading(line: &str) -> String {
 
 #[test]
 fn the_page_of_the_checks_is_current() {
-    current("docs/checks.md", &hapair::judge::preflight::checks::page());
+    assert_up_to_date("docs/checks.md", &hapair::diagnosis::preflight::checks::page());
 }
 
 #[test]

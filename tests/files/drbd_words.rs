@@ -7,7 +7,7 @@ use std::fs;
 
 use hapair::answers::load::Secrets;
 use hapair::command::render;
-use hapair::pair::drbd::word::{keywords, word};
+use hapair::pair::drbd::word::{keywords, quote_if_needed};
 use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::parsers::Tree;
@@ -45,7 +45,7 @@ fn drbdadm_takes_every_word_as_a_name() {
         };
         let known: Vec<&str> = keywords(dialect).iter().flat_map(|list| list.split_whitespace()).collect();
         for name in names.into_iter().chain(known) {
-            let safe = word(name, dialect);
+            let safe = quote_if_needed(name, dialect);
             add("me", file(&safe, "me", "/dev/sda3", minor, numbers), true, format!("resource {safe}"));
             add(name, file("r0", &safe, "/dev/sda3", minor, numbers), true, format!("on {safe}"));
             if safe != name && !LATER.contains(&name) {
@@ -53,7 +53,7 @@ fn drbdadm_takes_every_word_as_a_name() {
             }
         }
         for disk in disks {
-            let safe = word(disk, dialect);
+            let safe = quote_if_needed(disk, dialect);
             add("me", file("r0", "me", &safe, minor, numbers), true, format!("disk {safe}"));
             if safe != disk {
                 add("me", file("r0", "me", disk, minor, numbers), false, format!("disk {disk}"));

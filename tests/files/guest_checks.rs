@@ -6,7 +6,7 @@ use std::fs;
 use hapair::answers::load::Secrets;
 use hapair::pair::guest_check::{TABLE, Table};
 use hapair::plan::action::Action;
-use hapair::plan::variables::Found;
+use hapair::plan::variables::StableFacts;
 use hapair::run::setup::{GlobalOptions, Setup};
 
 const CHECKED: &str = "  - { name: db, check: '192.0.2.7:5432', on_hang: restart }
@@ -21,7 +21,7 @@ fn health(vms: &str, has_checks: bool) -> Vec<Action> {
     fs::write(&file, answers.replace("vms:\n", &format!("vms:\n{vms}"))).unwrap();
     let setup = Setup::load(&file, GlobalOptions::default(), Secrets::Leave).unwrap();
     let (platform, found) = setup.offline().unwrap();
-    let plan = setup.shown_plan(&platform, &Found { has_checks, ..found }).unwrap();
+    let plan = setup.shown_plan(&platform, &StableFacts { has_checks, ..found }).unwrap();
     plan.step("health").unwrap().actions.iter().map(|action| action.any().unwrap().clone()).collect()
 }
 

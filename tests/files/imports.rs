@@ -12,7 +12,7 @@ type Module = Vec<String>;
 /// The layers, from the user interface down to the node's disk. Any other module is a small leaf that every layer may
 /// use.
 const LAYERS: [&str; 13] =
-    ["cli", "web", "lab", "features", "command", "drill", "ui", "judge", "run", "plan", "pair", "node", "answers"];
+    ["cli", "web", "lab", "features", "command", "drill", "ui", "diagnosis", "run", "plan", "pair", "node", "answers"];
 
 /// The files of the core that import a file of a feature, with those features. All other files of the core know only the hooks in
 /// `src/features.rs`. A new feature adds itself to the files of `answers` at most.
@@ -80,7 +80,7 @@ fn no_file_imports_from_a_layer_further_up() {
 fn no_files_import_each_other_in_a_circle() {
     let imports = downward_imports();
     assert!(imports["run::engine"].contains("plan") && imports["plan::action::file::whole"].contains("node"));
-    let circles = circles(imports);
+    let circles = cycles(imports);
     assert!(circles.is_empty(), "these import each other in a circle: {circles:#?}");
 }
 
@@ -90,13 +90,13 @@ fn a_circle_through_an_inner_module_is_seen() {
         [("drill::guest::mirrored", "drill::stage"), ("drill::stage", "drill::guest"), ("drill::run", "drill::stage")];
     let imports = edges.map(|(from, to)| (from.to_owned(), BTreeSet::from([to.to_owned()])));
     assert_eq!(
-        circles(imports.into()).keys().collect::<Vec<_>>(),
+        cycles(imports.into()).keys().collect::<Vec<_>>(),
         ["drill::guest", "drill::guest::mirrored", "drill::stage"]
     );
 }
 
 /// The modules that are part of an import cycle, with their imports inside the cycle.
-fn circles(files: BTreeMap<String, BTreeSet<String>>) -> BTreeMap<String, BTreeSet<String>> {
+fn cycles(files: BTreeMap<String, BTreeSet<String>>) -> BTreeMap<String, BTreeSet<String>> {
     let mut imports = files.clone();
     for inner in files.into_keys() {
         if let Some((outer, _)) = inner.rsplit_once("::") {

@@ -16,7 +16,7 @@ const TUTORIAL: &str = include_str!("../examples/ubuntu-7.10.yaml");
 
 /// Answers that use every feature of the platform: fencing by IPMI, a second link, preferred nodes, and an automatic
 /// sync rate.
-fn wide() -> String {
+fn all_features() -> String {
     TUTORIAL
         .replace("address: 192.0.2.1 }", "address: 192.0.2.1, second_address: 198.51.100.1 }")
         .replace("address: 192.0.2.2 }", "address: 192.0.2.2, second_address: 198.51.100.2 }")
@@ -33,7 +33,7 @@ fn wide() -> String {
 
 /// Both sets of answers, rendered.
 fn rendered() -> Vec<(Setup, tempfile::TempDir)> {
-    [TUTORIAL.to_owned(), wide()]
+    [TUTORIAL.to_owned(), all_features()]
         .iter()
         .map(|text| {
             let out = tempfile::tempdir().unwrap();

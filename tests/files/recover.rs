@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use hapair::answers::load::Secrets;
-use hapair::node::scripted::says;
+use hapair::node::scripted::succeeds;
 use hapair::node::{At, quote};
 use hapair::pair::cluster::scheduler::Forecast;
 use hapair::pair::drbd::mirror::Mirror;
@@ -52,7 +52,7 @@ fn the_forecast_sees_a_probe_that_found_no_agent() {
     let cluster = Cluster::new(PER_VM);
     let ([first, second], vm) = (cluster.setup.names(), &cluster.setup.answers.vms[0].name);
     let taken_over = || {
-        let output = says(cluster.run(&quote::line(&Forecast::read(&first).argv)));
+        let output = succeeds(cluster.run(&quote::line(&Forecast::read(&first).argv)));
         Forecast::parse(&output).unwrap().runs(vm, &second)
     };
     cluster.run("settle");
@@ -71,7 +71,7 @@ fn after_one_node_has_gone_on_alone_the_other_may_not() {
         let objections =
             || answers.names().map(|node| cluster.run(&quote::line(&alone::objection(&mirror, node).argv)));
         assert_eq!(objections(), ["", ""]);
-        let step = alone::step(answers, At::First, &[&mirror]);
+        let step = alone::step(answers, At::First, &[&mirror], false);
         let action = step.actions.iter().find(|action| action.id.ends_with("ban_peer")).unwrap();
         let Some(Action::Command(ban)) = action.any() else { panic!("{action:?}") };
         let (run, done) = (quote::line(&ban.run), quote::line(&ban.unless));

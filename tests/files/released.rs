@@ -44,13 +44,13 @@ fn release() -> TempDir {
 }
 
 /// Renders the files of both nodes, with the placeholder keys that the release used.
-fn render(answers: &Path, places: GlobalOptions) -> anyhow::Result<BTreeMap<PathBuf, Vec<u8>>> {
+fn render(answers: &Path, global_options: GlobalOptions) -> anyhow::Result<BTreeMap<PathBuf, Vec<u8>>> {
     let keys = Keys {
         drbd_shared_secret: "made-by-hapair-at-install".to_owned(),
         corosync_authkey_base64: STANDARD.encode("made by hapair at install, ".repeat(10)),
         heartbeat_key: "made-by-hapair-at-install".to_owned(),
     };
-    let setup = Setup::load(answers, places, Secrets::Leave)?;
+    let setup = Setup::load(answers, global_options, Secrets::Leave)?;
     let (platform, found) = setup.offline()?;
     let mut plan = setup.plan(&platform, &found, &keys)?;
     // Leave out the steps that later releases added for every pair.
@@ -93,10 +93,11 @@ fn own_steps(folder: &Path) -> GlobalOptions {
 fn its_steps_and_templates_give_the_same_files() {
     let release = release();
     let root = release.path();
-    let places = GlobalOptions { templates_dir: Some(root.join("templates")), ..own_steps(&root.join("steps")) };
+    let global_options =
+        GlobalOptions { templates_dir: Some(root.join("templates")), ..own_steps(&root.join("steps")) };
     let version = concat!("hapair ", env!("CARGO_PKG_VERSION"));
     for example in EXAMPLES {
-        let now = render(&root.join(format!("tests/examples/{example}.yaml")), places.clone()).unwrap();
+        let now = render(&root.join(format!("tests/examples/{example}.yaml")), global_options.clone()).unwrap();
         let then = files(&root.join("tests/rendered").join(example));
         assert_eq!(now.keys().collect::<Vec<_>>(), then.keys().collect::<Vec<_>>(), "{example}: other files");
         for (path, bytes) in now {
@@ -112,9 +113,9 @@ fn its_steps_and_its_templates_each_work_with_the_built_in_rest() {
     let steps = own_steps(&release.path().join("steps"));
     let templates = GlobalOptions { templates_dir: Some(release.path().join("templates")), ..GlobalOptions::default() };
     for answers in answers(release.path()) {
-        for places in [&steps, &templates] {
-            let rendered = render(&answers, places.clone());
-            assert!(rendered.is_ok(), "{}, {places:?}: {rendered:?}", answers.display());
+        for global_options in [&steps, &templates] {
+            let rendered = render(&answers, global_options.clone());
+            assert!(rendered.is_ok(), "{}, {global_options:?}: {rendered:?}", answers.display());
         }
     }
 }

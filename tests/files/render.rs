@@ -10,7 +10,7 @@ use hapair::answers::load::Secrets;
 use hapair::command::render;
 use hapair::node::At;
 use hapair::plan::secrets::Secrets as Keys;
-use hapair::plan::variables::Found;
+use hapair::plan::variables::StableFacts;
 use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::parsers::{self, Tree};
@@ -74,7 +74,7 @@ fn the_port_of_the_peers_sshd_is_told_to_root() {
     let answers = root().join("tests/examples/tutorial.yaml");
     let setup = Setup::load(&answers, GlobalOptions::default(), Secrets::Leave).unwrap();
     let (platform, mut found) = setup.offline().unwrap();
-    let files = |found: &Found| {
+    let files = |found: &StableFacts| {
         let plan = setup.plan(&platform, found, &Keys::placeholders()).unwrap();
         At::BOTH.map(|at| plan.files(at).into_iter().find(|file| file.path == CONFIG).map(|file| file.content))
     };

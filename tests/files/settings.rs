@@ -9,15 +9,15 @@ use hapair::answers::load::Secrets;
 use hapair::command::render;
 use hapair::node::At;
 use hapair::pair::guest::Language;
-use hapair::pair::guest::taken::{self, Place};
+use hapair::pair::guest::imported::{self, GuestResources};
 use hapair::plan::secrets::Secrets as Keys;
-use hapair::plan::variables::Source;
+use hapair::plan::variables::VariableSource;
 use hapair::run::setup::{GlobalOptions, Setup};
 
 /// The domain that the pair would run, without the white space between its elements.
 fn on_pair(definition: &str, common_cpu: Option<&[&'static str]>) -> String {
-    let guest = taken::describe(Language::Libvirt, definition).unwrap();
-    let place = Place {
+    let guest = imported::describe(Language::Libvirt, definition).unwrap();
+    let place = GuestResources {
         name: "guest",
         memory_mib: guest.memory_mib.unwrap(),
         vcpus: guest.vcpus.unwrap(),
@@ -27,9 +27,9 @@ fn on_pair(definition: &str, common_cpu: Option<&[&'static str]>) -> String {
         machine_version: "7.2",
         common_cpu,
         uefi: guest.uefi.then_some(("/CODE.fd", "/VARS.fd", "/dev/drbd16001")),
-        ..Place::default()
+        ..GuestResources::default()
     };
-    taken::adapt(Language::Libvirt, definition, &place)
+    imported::adapt(Language::Libvirt, definition, &place)
         .unwrap()
         .lines()
         .map(str::trim)
@@ -64,12 +64,12 @@ const WINDOWS: [&str; 5] = [
 fn an_xl_file_stays_whole_and_what_is_replaced_is_named() {
     let text =
         "vcpus = 2\nmaxvcpus = 8\nnovel = 1\ndisk = [ '/dev/a,raw,xvda,w,colo,novel=1', 'phy:/dev/b,ioemu:hdb,r' ]\n";
-    let changes = taken::describe(Language::Xl, text).unwrap().changes.join("\n");
+    let changes = imported::describe(Language::Xl, text).unwrap().changes.join("\n");
     assert_has(&changes, &["maxvcpus", "/dev/a loses its own options (colo, novel=1)"]);
     assert_lacks(&changes, &["/dev/b"]);
-    assert_eq!(taken::prepare(Language::Xl, text).unwrap().0, text);
+    assert_eq!(imported::prepare(Language::Xl, text).unwrap().0, text);
     let switched = format!("{text}vif = [ 'bridge=ovs0.20,script=vif-openvswitch' ]");
-    assert_has(&taken::prepare(Language::Xl, &switched).unwrap_err(), &["Open vSwitch"]);
+    assert_has(&imported::prepare(Language::Xl, &switched).unwrap_err(), &["Open vSwitch"]);
 }
 
 #[test]
@@ -104,8 +104,12 @@ fn secure_boot_begins_with_microsofts_keys_and_on_debian_13_with_those_of_2023()
         assert_has(&domain("old"), &[template, "secboot"]);
         assert_lacks(&domain("plain"), &[".ms.fd"]);
         let (platform, found) = setup.offline().unwrap();
-        let source =
-            Source { answers: &setup.answers, platform: &platform, secrets: &Keys::placeholders(), found: &found };
+        let source = VariableSource {
+            answers: &setup.answers,
+            platform: &platform,
+            secrets: &Keys::placeholders(),
+            found: &found,
+        };
         let vms = &source.at(At::First)["vms"];
         assert_eq!([0, 1, 2].map(|vm| vms[vm]["packages"].as_str().unwrap()), [packages, packages, ""]);
     }

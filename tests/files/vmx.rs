@@ -1,7 +1,7 @@
 //! ESXi can't run in the lab, so these tests compare hapair's reading of a `.vmx` file with virt-v2v's.
 #![allow(clippy::disallowed_methods)]
 
-use hapair::pair::guest::taken::vmx;
+use hapair::pair::guest::imported::vmx;
 
 /// Each guest's settings, and the disks that it has on SCSI controllers.
 const GUESTS: [(&str, &[(&str, &str)]); 3] = [

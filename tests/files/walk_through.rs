@@ -12,7 +12,7 @@ use hapair::plan::step::{Step, Target};
 use hapair::plan::{Plan, PlannedStep};
 use hapair::run::setup::{GlobalOptions, Setup};
 
-use crate::docs::{current, root};
+use crate::docs::{assert_up_to_date, root};
 
 /// The offline plan of an example answers file, and its platform.
 fn plan(example: &str) -> (Plan, Platform) {
@@ -50,16 +50,16 @@ The pair: `node1` and `node2`, each with /dev/sda1 as `/`, /dev/sda2 as swap and
 #[test]
 fn the_walk_through_is_current() {
     let ((recommended, _), mut shell) = (plan("per-vm"), Shell::new());
-    let (places, steps): (Vec<usize>, Vec<&PlannedStep>) =
+    let (global_options, steps): (Vec<usize>, Vec<&PlannedStep>) =
         recommended.steps.iter().enumerate().filter(|(_, it)| it.skipped.is_none() && !it.actions.is_empty()).unzip();
     let mut page = WALK_THROUGH.to_owned() + &contents(&steps);
-    for (index, (planned, place)) in steps.iter().zip(places).enumerate() {
+    for (index, (planned, place)) in steps.iter().zip(global_options).enumerate() {
         let counterpart = format!("[in the tutorial's design](tutorial.md#{})", anchor(place, &planned.step));
         let work =
             format!("<details><summary>Files and commands</summary>\n\n{}\n</details>", side(planned, &mut shell));
         page += &section(index, &planned.step, Some(&counterpart), &work);
     }
-    current("docs/walk-through.md", &page);
+    assert_up_to_date("docs/walk-through.md", &page);
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn the_tutorial_is_current() {
             let _ = writeln!(page, "\n**What the page said, and what is done here.** {}", tutorial.trim());
         }
     }
-    current("docs/tutorial.md", &page);
+    assert_up_to_date("docs/tutorial.md", &page);
 }
 
 fn contents(steps: &[&PlannedStep]) -> String {

@@ -10,7 +10,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use hapair::answers::Reach;
+use hapair::answers::Connection;
 use hapair::answers::load::Secrets as Values;
 use hapair::lab::machines::{Lab as _, Machine, MachineSpec};
 use hapair::lab::{cache, mapping, uml, until_up};
@@ -75,17 +75,17 @@ fn inside(scratch: &Path, say: &dyn Fn(&str)) {
     for machine in Machine::BOTH {
         let login = lab.login(machine);
         let node = &mut answers.nodes[machine.index()];
-        node.ssh = Reach::Ssh { user: "root".to_owned(), host: login.host, port: Some(login.port) };
+        node.ssh = Connection::Ssh { user: "root".to_owned(), host: login.host, port: Some(login.port) };
         node.address = mapping::CLUSTER[machine.index()];
         node.second_address = Some(mapping::SECOND[machine.index()]);
     }
     let login = lab.login(Machine::First);
-    let places = GlobalOptions {
+    let global_options = GlobalOptions {
         state_dir: Some(scratch.join("state")),
         identity: Some(login.key.clone()),
         ..GlobalOptions::default()
     };
-    let setup = Setup::new(answers, places).unwrap();
+    let setup = Setup::new(answers, global_options).unwrap();
     state::make(&setup.state).unwrap();
     std::fs::copy(&login.known_hosts, setup.state.join("known_hosts")).unwrap();
     for machine in Machine::BOTH {
@@ -144,7 +144,7 @@ fn inside(scratch: &Path, say: &dyn Fn(&str)) {
         let links = pair.at(at).exec(&Cmd::read(["cl_status", "listhblinks", peer])).unwrap();
         assert_eq!(links.text().lines().filter(|line| !line.trim().is_empty()).count(), 2, "{}", links.text());
     }
-    lab.gone().unwrap();
+    lab.destroy().unwrap();
 }
 
 /// The interface that has an address.

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use hapair::answers::{Secrets, load};
-use hapair::command::check::{self, Checked};
-use hapair::node::scripted::{Scripted, fails, says};
+use hapair::command::check::{self, CheckReport};
+use hapair::node::scripted::{Scripted, fails, succeeds};
 use hapair::node::{Cmd, Node, Output, Pair, ReadOnly};
 use hapair::run::record::Install;
 use hapair::run::setup::{GlobalOptions, Setup};
@@ -31,19 +31,19 @@ vms: [{ name: vm01, bridge: br0, memory: 512M }, { name: vm02 }]
 
 /// A node's scripted replies: a text that the command must contain, the exit code and the standard output. The first
 /// match wins.
-type Says = Vec<(&'static str, i32, String)>;
+type Replies = Vec<(&'static str, i32, String)>;
 
-fn node(name: &str, says_: Says, ahead: u64) -> (Node, Scripted) {
+fn node(name: &str, says_: Replies, ahead: u64) -> (Node, Scripted) {
     let scripted = Scripted::new(move |cmd: &Cmd| {
         let line = cmd.argv.join(" ");
         if line.starts_with("date -u") {
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-            return Ok(says(format!("{}.{:09}\n", now.as_secs() + ahead, now.subsec_nanos())));
+            return Ok(succeeds(format!("{}.{:09}\n", now.as_secs() + ahead, now.subsec_nanos())));
         }
         Ok(match says_.iter().find(|(marker, ..)| line.contains(marker)) {
-            Some((_, code, text)) => Output { code: *code, ..says(text.clone()) },
+            Some((_, code, text)) => Output { code: *code, ..succeeds(text.clone()) },
             // A fresh node: scripts find nothing, programs are not there.
-            None if cmd.argv[0] == "sh" => says(""),
+            None if cmd.argv[0] == "sh" => succeeds(""),
             None => fails(127, "not found"),
         })
     });
@@ -73,7 +73,7 @@ fn head(os: &str, id: &str, dmi: &str, cpu: &str, kilobytes: u64) -> (&'static s
 const AMD: &str = "vendor_id\t: AuthenticAMD\nmodel name\t: AMD EPYC 7763\nflags\t\t: fpu sse4a svm";
 const INTEL: &str = "vendor_id\t: GenuineIntel\nmodel name\t: Intel(R) Xeon(R) Gold 6330\nflags\t\t: fpu avx512f";
 
-fn links(number: u8, first_mac: &str, mtu: u32, bridge: bool) -> Says {
+fn links(number: u8, first_mac: &str, mtu: u32, bridge: bool) -> Replies {
     let mut text = format!(
         "eth1\t{first_mac}\tup\t1\t1000\t{mtu}\tethernet\t-\neth2\t52:54:00:00:02:0{number}\tup\t1\t1000\t1500\tethernet\t-\n"
     );
@@ -106,16 +106,16 @@ fn free_device() -> String {
 fn setup(answers: &str, state: &Path, ignore: &[&str]) -> Setup {
     let loaded =
         load::text(answers, Path::new("answers.yaml"), Path::new("/nonexistent"), &|_| None, Secrets::Leave).unwrap();
-    let places = GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() };
-    let mut setup = Setup::new(loaded.answers, places).unwrap();
+    let global_options = GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() };
+    let mut setup = Setup::new(loaded.answers, global_options).unwrap();
     setup.ignore = ignore.iter().map(|name| (*name).to_owned()).collect();
     setup
 }
 
-fn checked(setup: &Setup, nodes: [(Says, u64); 2]) -> Checked {
+fn checked(setup: &Setup, nodes: [(Replies, u64); 2]) -> CheckReport {
     let [(first, ahead), (second, behind)] = nodes;
     let ((node1, one), (node2, two)) = (node("node1", first, ahead), node("node2", second, behind));
-    let checked = check::on(setup, &Pair([node1, node2])).unwrap();
+    let checked = check::check_pair(setup, &Pair([node1, node2])).unwrap();
     // Expected round trips: the facts, the queries that depend on the answers, the clock twice, the link test's
     // listener and sender, and the steps' queries.
     for scripted in [one, two] {
@@ -135,7 +135,7 @@ fn steady(text: &str) -> String {
     format!("{before}{BEFORE}60.0 s ahead{rest}")
 }
 
-fn golden(name: &str, checked: &Checked, setup: &Setup) {
+fn golden(name: &str, checked: &CheckReport, setup: &Setup) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/check").join(name);
     let found = format!("{}exit code {}\n", steady(&checked.text(setup)), checked.code());
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
@@ -146,7 +146,7 @@ fn golden(name: &str, checked: &Checked, setup: &Setup) {
 }
 
 /// The replies of a node in a healthy pair.
-fn sound(number: u8) -> Says {
+fn healthy(number: u8) -> Replies {
     let peer = 3 - number;
     let mut says = vec![
         lines(" sh /dev/sda3 ", &free_device()),
@@ -188,7 +188,7 @@ fn talk(peer: u8, ports: &[(&str, &str)], large: &str) -> String {
 fn a_sound_pair_is_quiet() {
     let state = tempfile::tempdir().unwrap();
     let setup = setup(ANSWERS, state.path(), &[]);
-    let checked = checked(&setup, [(sound(1), 0), (sound(2), 0)]);
+    let checked = checked(&setup, [(healthy(1), 0), (healthy(2), 0)]);
     golden("sound.txt", &checked, &setup);
     // Every pair that is fenced only by BMCs gets this warning.
     let names: Vec<&str> = checked.findings.iter().map(|finding| finding.name).collect();
@@ -201,22 +201,22 @@ fn a_preview_knows_what_the_install_knows() {
     let state = tempfile::tempdir().unwrap();
     let setup = setup(ANSWERS, state.path(), &[]);
     let nodes = || {
-        let mut first = sound(1);
+        let mut first = healthy(1);
         let drbd = "sig=0x7ffff03c,895cb231b972c31a,,drbd\nhead=zero\ntail=data\n";
         first[0] = lines(" sh /dev/sda3 ", &free_device().replace("head=zero\ntail=zero\n", drbd));
-        [(first, 0), (sound(2), 0)]
+        [(first, 0), (healthy(2), 0)]
     };
     // Without the install's state, the mirror's owner is unknown.
     assert_eq!(checked(&setup, nodes()).code(), 6);
     let install = Install { drbd: [Some("895CB231B972C31A".to_owned()), None], ..Install::new(None).unwrap() };
     hapair::run::state::make(&setup.state).unwrap();
-    install.keep(&setup.state).unwrap();
+    install.save(&setup.state).unwrap();
     let found = checked(&setup, nodes());
     assert_eq!(found.code(), 0, "{}", found.text(&setup));
 }
 
 /// Every check that two nodes of one release can fail at the same time.
-fn broken() -> [(Says, u64); 2] {
+fn broken() -> [(Replies, u64); 2] {
     let key = "==> /etc/ssh/ssh_host_ed25519_key.pub <==\nssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl root@debian\n\n";
     let with_key = |(marker, code, text): (&'static str, i32, String)| (marker, code, format!("{key}{text}"));
     let mut first = vec![
@@ -318,7 +318,7 @@ fn what_is_ignored_is_shown_as_such() {
         .findings
         .iter()
         .map(|finding| finding.name)
-        .filter(|name| hapair::judge::preflight::checks::find(name).is_some_and(|check| check.ignorable))
+        .filter(|name| hapair::diagnosis::preflight::checks::find(name).is_some_and(|check| check.ignorable))
         .collect();
     let setup = setup(ANSWERS, state.path(), &names);
     let checked = checked(&setup, broken());
@@ -330,12 +330,12 @@ fn what_is_ignored_is_shown_as_such() {
 fn two_releases_and_one_machine_are_refused() {
     let state = tempfile::tempdir().unwrap();
     let setup = setup(ANSWERS, state.path(), &[]);
-    let mut second = sound(2);
+    let mut second = healthy(2);
     second.retain(|(marker, ..)| !marker.starts_with("head -v"));
     second.push(head(&os("13", "trixie"), "m2", "2", AMD, 4_000_000));
-    let found = checked(&setup, [(sound(1), 0), (second, 0)]);
+    let found = checked(&setup, [(healthy(1), 0), (second, 0)]);
     golden("two-releases.txt", &found, &setup);
-    let found = checked(&setup, [(sound(1), 0), (sound(1), 0)]);
+    let found = checked(&setup, [(healthy(1), 0), (healthy(1), 0)]);
     golden("one-machine.txt", &found, &setup);
     assert_eq!(found.code(), 4);
 }
@@ -377,7 +377,7 @@ fn the_golden_texts_show_nearly_every_check() {
         "ups",
     ];
     let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/check/broken.txt")).unwrap();
-    for check in hapair::judge::preflight::checks::CHECKS {
+    for check in hapair::diagnosis::preflight::checks::CHECKS {
         let shown =
             text.contains(&format!("error: {}: ", check.name)) || text.contains(&format!("warning: {}: ", check.name));
         let elsewhere = ELSEWHERE.contains(&check.name) || ["latency", "step", "name-address"].contains(&check.name);

@@ -9,17 +9,17 @@ use std::sync::Arc;
 
 use hapair::answers::lab::LabProfile;
 use hapair::drill::run::Stop;
-use hapair::drill::unfinished::Unfinished;
+use hapair::drill::unfinished::UnfinishedDrill;
 use hapair::run::event::Event;
 use hapair::run::outcome::{Part, Verdict};
 use hapair::ui::report::drilled;
 
-use model::Stage;
+use model::Fixture;
 
 #[test]
 fn a_standby_is_measured_and_taken_back_and_what_can_not_be_done_is_skipped() {
-    let stage = Stage::new();
-    let mut kept = Unfinished::new();
+    let stage = Fixture::new();
+    let mut kept = UnfinishedDrill::new();
     let done = stage.drill(|drill| drill.all(&[Part::Standby, Part::BothLinks], &mut kept));
     assert!(done.is_ok(), "{done:?}");
     let standby = &kept.outcomes[0];
@@ -36,21 +36,21 @@ fn a_standby_is_measured_and_taken_back_and_what_can_not_be_done_is_skipped() {
     let back = ["node1: unlink", "node2: unlink", "node1: mend", "node2: mend", "node1: unban"];
     let expected = [["node1: timer", "node1: standby"].as_slice(), &back].concat();
     assert_eq!(written[from + 1..], expected, "{written:?}");
-    assert_eq!(Unfinished::load(&stage.setup.state).unwrap().unwrap().running, None);
+    assert_eq!(UnfinishedDrill::load(&stage.setup.state).unwrap().unwrap().running, None);
 }
 
 #[test]
 fn the_slow_clock_of_emulated_machines_is_no_outage() {
-    let stage = Stage::with(|answers| answers.rehearse_on(LabProfile::Emulated));
-    let mut kept = Unfinished::new();
+    let stage = Fixture::with(|answers| answers.rehearse_on(LabProfile::Emulated));
+    let mut kept = UnfinishedDrill::new();
     stage.drill(|drill| drill.all(&[Part::Standby], &mut kept)).unwrap();
     assert_eq!(kept.outcomes[0].verdict, Verdict::Passed, "{:?}", kept.outcomes[0]);
 }
 
 #[test]
 fn a_move_goes_there_and_back() {
-    let stage = Stage::new();
-    let mut kept = Unfinished::new();
+    let stage = Fixture::new();
+    let mut kept = UnfinishedDrill::new();
     stage.drill(|drill| drill.all(&[Part::Migrate], &mut kept)).unwrap();
     assert_eq!(kept.outcomes[0].verdict, Verdict::Passed, "{:?}", kept.outcomes[0]);
     assert_eq!(kept.outcomes[0].served_by, ["node1", "node2", "node1"]);
@@ -65,10 +65,10 @@ fn a_move_goes_there_and_back() {
 #[test]
 fn a_vm_that_could_move_live_and_was_stopped_instead_has_not_passed() {
     let moved = |live: bool| {
-        let mut stage = Stage::new();
+        let mut stage = Fixture::new();
         stage.capabilities.live = true;
         stage.model.lock().unwrap().live = live;
-        let mut kept = Unfinished::new();
+        let mut kept = UnfinishedDrill::new();
         stage.drill(|drill| drill.all(&[Part::Migrate], &mut kept)).unwrap();
         kept.outcomes.remove(0)
     };
@@ -87,9 +87,9 @@ fn a_vm_that_could_move_live_and_was_stopped_instead_has_not_passed() {
 
 #[test]
 fn a_write_that_was_acknowledged_and_is_gone_ends_the_drill() {
-    let stage = Stage::new();
+    let stage = Fixture::new();
     stage.model.lock().unwrap().swallowed = vec![7, 8];
-    let mut kept = Unfinished::new();
+    let mut kept = UnfinishedDrill::new();
     let ended = stage.drill(|drill| drill.all(&[Part::Standby, Part::DiskError], &mut kept));
     let Err(Stop::Failed(failure)) = ended else { panic!("{ended:?}") };
     assert!(failure.what.contains("lost"), "{failure}");
@@ -105,9 +105,9 @@ fn a_write_that_was_acknowledged_and_is_gone_ends_the_drill() {
 
 #[test]
 fn what_a_killed_drill_left_is_taken_back_before_anything_else() {
-    let stage = Stage::new();
+    let stage = Fixture::new();
     stage.model.lock().unwrap().standby = Some(1);
-    let mut kept = Unfinished { running: Some(Part::Standby), ..Unfinished::new() };
+    let mut kept = UnfinishedDrill { running: Some(Part::Standby), ..UnfinishedDrill::new() };
     // The pair has no counter at that point, and is repaired without one.
     let restored = stage.drill(|drill| drill.restore(&mut kept));
     assert!(restored.is_ok(), "{restored:?}");
@@ -121,11 +121,11 @@ fn what_a_killed_drill_left_is_taken_back_before_anything_else() {
 
 #[test]
 fn what_a_pair_can_do_is_judged_when_a_killed_drill_is_taken_back() {
-    let mut stage = Stage::new();
+    let mut stage = Fixture::new();
     let down = Err("no fencing device runs on node1".to_owned());
     (stage.capabilities.fencing, stage.capabilities.fencing_apart) = (down.clone(), down);
     stage.model.lock().unwrap().device_down = true;
-    let mut kept = Unfinished { running: Some(Part::Panic), ..Unfinished::new() };
+    let mut kept = UnfinishedDrill { running: Some(Part::Panic), ..UnfinishedDrill::new() };
     let capabilities = stage.drill(|drill| {
         assert!(drill.capabilities.refuse(Part::Power).is_some());
         drill.restore(&mut kept).unwrap();
@@ -137,12 +137,12 @@ fn what_a_pair_can_do_is_judged_when_a_killed_drill_is_taken_back() {
 
 #[test]
 fn what_the_cluster_only_remembers_is_forgotten() {
-    let stage = Stage::new();
+    let stage = Fixture::new();
     {
         let mut model = stage.model.lock().unwrap();
         (model.unfenced, model.forbidden) = (true, true);
     }
-    let mut kept = Unfinished { running: Some(Part::FencingDead), ..Unfinished::new() };
+    let mut kept = UnfinishedDrill { running: Some(Part::FencingDead), ..UnfinishedDrill::new() };
     let restored = stage.drill(|drill| drill.restore(&mut kept));
     assert!(restored.is_ok(), "{restored:?}");
     let written = stage.written();
@@ -153,9 +153,9 @@ fn what_the_cluster_only_remembers_is_forgotten() {
 
 #[test]
 fn cut_links_come_back_on_a_node_that_answers_while_the_other_one_does_not() {
-    let stage = Stage::new();
+    let stage = Fixture::new();
     stage.model.lock().unwrap().gone[1] = 6.0;
-    let mut kept = Unfinished { running: Some(Part::FencingDead), ..Unfinished::new() };
+    let mut kept = UnfinishedDrill { running: Some(Part::FencingDead), ..UnfinishedDrill::new() };
     let restored = stage.drill(|drill| drill.restore(&mut kept));
     assert!(restored.is_ok(), "{restored:?}");
     let written = stage.written();
@@ -165,8 +165,8 @@ fn cut_links_come_back_on_a_node_that_answers_while_the_other_one_does_not() {
 
 #[test]
 fn ctrl_c_takes_everything_back() {
-    let stage = Stage::new();
-    let mut kept = Unfinished::new();
+    let stage = Fixture::new();
+    let mut kept = UnfinishedDrill::new();
     let cancel = stage.cancel.clone();
     let model = Arc::clone(&stage.model);
     let ended = stage.drill(|drill| {
@@ -178,7 +178,7 @@ fn ctrl_c_takes_everything_back() {
                 cancel.request();
             });
             let ended = drill.all(&[Part::Standby], &mut kept);
-            drill.leave().unwrap();
+            drill.clean_up().unwrap();
             ended
         })
     });

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use hapair::exit;
-use hapair::node::scripted::{Scripted, fails, says};
-use hapair::node::{At, Cmd, Effect, Lost, Node, Output, Pair};
+use hapair::node::scripted::{Scripted, fails, succeeds};
+use hapair::node::{At, Cmd, Effect, Node, Output, Pair, TransportError};
 use hapair::plan::step::Step;
 use hapair::plan::{Plan, PlannedAction, PlannedStep};
 use hapair::run::cancel::Cancel;
@@ -27,7 +27,7 @@ struct World {
 }
 
 impl World {
-    fn answer(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    fn answer(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         let words: Vec<&str> = cmd.argv.iter().map(String::as_str).collect();
         match words.as_slice() {
             ["test", "-e", path] => {
@@ -36,14 +36,14 @@ impl World {
                     && *times > 0
                 {
                     *times -= 1;
-                    return Ok(fails(Output::LATE, ""));
+                    return Ok(fails(Output::TIMED_OUT, ""));
                 }
-                Ok(if self.files.lock().unwrap().contains(*path) { says("") } else { fails(1, "") })
+                Ok(if self.files.lock().unwrap().contains(*path) { succeeds("") } else { fails(1, "") })
             }
             ["cibadmin", "-Q", ..] => {
                 let objects: String = self.files.lock().unwrap().iter().cloned().collect();
                 let objects = objects.replace("<resources>", "").replace("</resources>", "");
-                Ok(says(format!("<configuration><resources>{objects}</resources></configuration>")))
+                Ok(succeeds(format!("<configuration><resources>{objects}</resources></configuration>")))
             }
             ["touch", ..] | ["cibadmin", "-M", ..] => {
                 let path = if words[0] == "touch" { words[1].into() } else { String::from_utf8_lossy(&cmd.stdin) };
@@ -52,24 +52,24 @@ impl World {
                 *writes += 1;
                 let cut = *self.cut.lock().unwrap();
                 if cut == Some(2 * number) {
-                    return Err(Lost::Dropped("cut before".to_owned()));
+                    return Err(TransportError::Dropped("cut before".to_owned()));
                 }
                 self.files.lock().unwrap().insert(path.into_owned());
                 if cut == Some(2 * number + 1) {
-                    return Err(Lost::Dropped("cut after".to_owned()));
+                    return Err(TransportError::Dropped("cut after".to_owned()));
                 }
-                Ok(says(""))
+                Ok(succeeds(""))
             }
             ["mv", from, to] => {
                 let mut files = self.files.lock().unwrap();
                 files.remove(*from);
                 files.insert((*to).to_owned());
-                Ok(says(""))
+                Ok(succeeds(""))
             }
             ["false"] => Ok(fails(3, "first line\nno such thing\n")),
             // The engine queries the cluster between the two nodes; no cluster runs here.
             ["sh", "-c", script, ..] if script.contains("crm_mon") => Ok(fails(7, "")),
-            _ if cmd.effect == Effect::Read => Ok(says("")),
+            _ if cmd.effect == Effect::Read => Ok(succeeds("")),
             other => panic!("an order that nobody gave: {other:?}"),
         }
     }
@@ -398,7 +398,7 @@ fn each_action_of_a_batch_has_to_reach_its_result() {
     let mut rig = Rig::new();
     let world = rig.worlds[0].clone();
     let drops_one = move |cmd: &Cmd| {
-        if String::from_utf8_lossy(&cmd.stdin).contains("vm02") { Ok(says("")) } else { world.answer(cmd) }
+        if String::from_utf8_lossy(&cmd.stdin).contains("vm02") { Ok(succeeds("")) } else { world.answer(cmd) }
     };
     rig.transports[0] = Arc::new(Scripted::new(drops_one));
     assert_eq!(rig.run(&for_vms(3, LOAD)).unwrap_err().action.as_deref(), Some("load vm02 into the CIB"));

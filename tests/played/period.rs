@@ -34,12 +34,12 @@ fn plan() -> Plan {
 }
 
 /// Writes events to the journal, and adds a heading for each step to the machines' command logs.
-struct Told {
+struct TranscriptSink {
     journal: Journal,
     stage: Arc<Stage>,
 }
 
-impl Sink for Told {
+impl Sink for TranscriptSink {
     fn event(&mut self, event: &Event) -> anyhow::Result<()> {
         if let Event::StepStarted { step, title, .. } = event {
             self.stage.head(&format!("\n=== {step}: {title}"));
@@ -67,7 +67,7 @@ impl Rig {
 
     fn run(&self, plan: &Plan) -> Result<Ended, Box<Failure>> {
         let (journal, _) = Journal::open(self.state.path(), "test").unwrap();
-        let sink: Mutex<Told> = Mutex::new(Told { journal, stage: Arc::clone(&self.stage) });
+        let sink: Mutex<TranscriptSink> = Mutex::new(TranscriptSink { journal, stage: Arc::clone(&self.stage) });
         let cancel = Cancel::default();
         Engine::new(&self.pair, &sink, &cancel, "hapair install --answers a.yaml".to_owned()).run(plan, None)
     }
@@ -118,7 +118,7 @@ fn two_fresh_machines_of_2007_become_a_pair() {
 
     // The facts of a machine without lsblk, systemd and os-release.
     for node in &rig.pair.0 {
-        let facts = facts::judge(&node.read_all(&facts::reads()).unwrap()).unwrap();
+        let facts = facts::evaluate(&node.read_all(&facts::reads()).unwrap()).unwrap();
         assert_eq!((facts.release.as_str(), facts.kernel.release.as_str()), ("Ubuntu 7.10", "2.6.22-14-xen"));
         assert_eq!((facts.hostname.as_str(), facts.kernel.drbd.as_deref()), (node.name.as_str(), Some("8.0.3")));
     }

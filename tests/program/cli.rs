@@ -45,7 +45,7 @@ fn example(name: &str) -> String {
 }
 
 /// Answers for two nodes at a port where nothing listens.
-fn nobody(fencing: &str) -> String {
+fn unreachable_pair(fencing: &str) -> String {
     let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     format!(
         "cluster: c\nnodes:\n  - {{ name: a, ssh: root@127.0.0.1:{port}, address: 10.0.0.1 }}\n  \
@@ -85,7 +85,7 @@ fn wrong_usage_is_exit_2_and_the_help_names_what_there_is() {
 #[test]
 fn options_are_understood_before_the_command_too() {
     let rig = Rig::new();
-    let file = rig.write("answers.yaml", &nobody("{ method: ssh, accept_unsafe: ssh }"));
+    let file = rig.write("answers.yaml", &unreachable_pair("{ method: ssh, accept_unsafe: ssh }"));
     let (code, out, err) = rig.hapair(&["--answers", &file, "--format", "json", "plan", "--offline"]);
     assert_eq!(code, 0, "{err}");
     assert!(serde_json::from_str::<serde_json::Value>(&out).is_ok(), "{out}");
@@ -94,7 +94,7 @@ fn options_are_understood_before_the_command_too() {
 #[test]
 fn a_command_finds_its_answers_and_says_which_they_are() {
     let rig = Rig::new();
-    let file = rig.write("other.yaml", &nobody("{ method: ssh, accept_unsafe: ssh }"));
+    let file = rig.write("other.yaml", &unreachable_pair("{ method: ssh, accept_unsafe: ssh }"));
     let run = |words: &[&str], variable: Option<&str>| {
         let mut command = Command::cargo_bin("hapair").unwrap();
         command.args(words).current_dir(rig.folder.path()).env_remove("HAPAIR_ANSWERS");
@@ -109,7 +109,7 @@ fn a_command_finds_its_answers_and_says_which_they_are() {
     assert!(code == 2 && err.contains("hapair ask") && err.lines().count() == 1, "{err}");
     let (code, err) = run(&plan, Some(&file));
     assert!(code == 0 && err.contains(&format!("answers: {file} (from $HAPAIR_ANSWERS)")), "{err}");
-    rig.write("hapair.yaml", &nobody("{ method: ssh, accept_unsafe: ssh }"));
+    rig.write("hapair.yaml", &unreachable_pair("{ method: ssh, accept_unsafe: ssh }"));
     let (code, err) = run(&plan, None);
     assert!(code == 0 && err.contains("answers: ./hapair.yaml"), "{err}");
     let (code, err) = run(&["plan", "--offline", "--answers", "no.yaml"], None);
@@ -122,7 +122,7 @@ fn a_command_finds_its_answers_and_says_which_they_are() {
 #[test]
 fn a_proof_is_left_out_only_for_the_cluster_that_is_named() {
     let rig = Rig::new();
-    let file = rig.write("answers.yaml", &nobody("{ method: ssh, accept_unsafe: ssh }"));
+    let file = rig.write("answers.yaml", &unreachable_pair("{ method: ssh, accept_unsafe: ssh }"));
     let words = ["install", "--answers", &file, "--skip-fencing-proof"];
     let (code, _, err) = rig.hapair(&[&words[..], &["yes"]].concat());
     assert_eq!(code, 2);
@@ -183,7 +183,7 @@ fn a_secret_that_is_not_set_is_an_answer_that_is_missing() {
 #[test]
 fn fencing_by_ssh_is_refused_before_any_node_is_touched() {
     let rig = Rig::new();
-    let file = rig.write("answers.yaml", &nobody("{ method: ssh }"));
+    let file = rig.write("answers.yaml", &unreachable_pair("{ method: ssh }"));
     let (code, _, err) = rig.hapair(&["install", "--answers", &file]);
     assert_eq!(code, 4, "{err}");
     assert!(err.contains("accept_unsafe"), "{err}");
@@ -192,7 +192,7 @@ fn fencing_by_ssh_is_refused_before_any_node_is_touched() {
 #[test]
 fn a_node_that_nobody_answers_for_is_exit_5_and_tells_how_to_go_on() {
     let rig = Rig::new();
-    let file = rig.write("answers.yaml", &nobody("{ method: ssh, accept_unsafe: ssh }"));
+    let file = rig.write("answers.yaml", &unreachable_pair("{ method: ssh, accept_unsafe: ssh }"));
     let (code, _, err) = rig.hapair(&["install", "--answers", &file]);
     assert_eq!(code, 5, "{err}");
     assert!(err.contains(&format!("hapair install --answers {file}")), "{err}");
@@ -229,7 +229,7 @@ fn the_plan_as_a_script_is_one() {
 #[test]
 fn a_second_run_at_the_same_time_is_refused_by_name() {
     let rig = Rig::new();
-    let file = rig.write("answers.yaml", &nobody("{ method: ssh, accept_unsafe: ssh }"));
+    let file = rig.write("answers.yaml", &unreachable_pair("{ method: ssh, accept_unsafe: ssh }"));
     let state = rig.folder.path().join("state/c");
     std::fs::create_dir_all(&state).unwrap();
     let _lock = hapair::run::lock::Lock::take(&state, "install").unwrap();
@@ -245,14 +245,18 @@ fn a_drill_is_refused_before_anything_is_asked_where_it_can_not_be_measured() {
     assert_eq!(code, 2, "{err}");
     assert!(err.contains("replication-link") && err.contains("disk-error"), "{err}");
 
-    let local = nobody("{ method: ssh, accept_unsafe: ssh }").replacen("ssh: root@", "ssh: local, host_key: root@", 1);
+    let local = unreachable_pair("{ method: ssh, accept_unsafe: ssh }").replacen(
+        "ssh: root@",
+        "ssh: local, host_key: root@",
+        1,
+    );
     let local = local.split(", host_key").next().unwrap().to_owned() + &local[local.find(", address").unwrap()..];
     let answers = rig.write("local.yaml", &local);
     let (code, out, err) = rig.hapair(&["drill", "--answers", &answers, "--confirm", "c"]);
     assert_eq!((code, out.as_str()), (4, ""), "{err}");
     assert!(err.contains("a drill switches the nodes off"), "{err}");
 
-    let answers = rig.write("nobody.yaml", &nobody("{ method: ssh, accept_unsafe: ssh }"));
+    let answers = rig.write("nobody.yaml", &unreachable_pair("{ method: ssh, accept_unsafe: ssh }"));
     let (code, _, err) = rig.hapair(&["drill", "--answers", &answers, "--report", "/nowhere/at/all.html"]);
     assert_eq!(code, 2, "{err}");
     assert!(err.contains("can't write a file there"), "{err}");

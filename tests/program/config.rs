@@ -60,7 +60,7 @@ impl<'a> Workstation<'a> {
 
     /// Runs a command, and asserts its exit code, that its output contains `parts`, and that it shows no secret.
     #[track_caller]
-    pub(crate) fn says(&self, words: &str, code: i32, parts: &[&str]) -> String {
+    pub(crate) fn expect_output(&self, words: &str, code: i32, parts: &[&str]) -> String {
         let (ended, said) = self.run(words);
         assert_no_secret(&said);
         assert!(ended == code && parts.iter().all(|part| said.contains(part)), "{words}: {ended}\n{said}");
@@ -69,7 +69,7 @@ impl<'a> Workstation<'a> {
 
     #[track_caller]
     pub(crate) fn install(&self) {
-        self.says("step hosts", 0, &[]);
+        self.expect_output("step hosts", 0, &[]);
     }
 }
 
@@ -115,7 +115,7 @@ fn one_file_can_be_edited_back_and_forth_with_a_new_state_folder_each_time() {
     let content = pair.content();
     install();
     assert!(pair.content() == content, "a second install has written something");
-    desk.says(
+    desk.expect_output(
         "config history",
         0,
         &["revision 3", "backup.repository: /mnt/backup (added)", "backup.repository: /mnt/backup (removed)"],
@@ -133,31 +133,31 @@ fn a_file_that_would_take_back_a_change_is_refused_until_it_is_brought_up_to_dat
     desk.edit("vms: []", "# the database\nvms: [{ name: db, memory: 256M, disk: 1G }]");
     let content = pair.content();
     for words in ["install", "install --dry-run", "plan", "check", "step hosts", "vm add web"] {
-        desk.says(
+        desk.expect_output(
             words,
             4,
             &["would take back", "vms[mail].memory: 512M", "backup.repository", "revision 2", "config export"],
         );
     }
     // The pair has never seen this copy.
-    drawer.says("install --dry-run", 4, &["would take back", "backup.repository"]);
-    drawer.says("vm add mail --dry-run", 2, &["there is already a VM mail"]);
+    drawer.expect_output("install --dry-run", 4, &["would take back", "backup.repository"]);
+    drawer.expect_output("vm add mail --dry-run", 2, &["there is already a VM mail"]);
     assert!(pair.content() == content);
 
-    desk.says("config export hapair.yaml", 0, &["vms[db].name: db (added)", "hapair.yaml.old"]);
+    desk.expect_output("config export hapair.yaml", 0, &["vms[db].name: db (added)", "hapair.yaml.old"]);
     assert_eq!(fs::read_to_string(desk.folder.join("restic")).unwrap(), "geheim-eins\n");
     desk.install();
-    laptop.says("config show", 0, &["name: mail", "name: db", "/mnt/backup", "'********'"]);
+    laptop.expect_output("config show", 0, &["name: mail", "name: db", "/mnt/backup", "'********'"]);
     // A workstation may revert a change that it has seen.
     desk.edit(BACKUP, "");
     desk.install();
     // Both workstations change the same key.
-    laptop.says("config export hapair.yaml", 0, &[]);
+    laptop.expect_output("config export hapair.yaml", 0, &[]);
     desk.edit("512M", "1G");
     desk.install();
     laptop.edit("512M", "2G");
-    laptop.says("plan", 4, &["vms[mail].memory: 512M -> 1G"]);
-    laptop.says("config export hapair.yaml", 0, &["could not be carried over", "512M -> 2G"]);
+    laptop.expect_output("plan", 4, &["vms[mail].memory: 512M -> 1G"]);
+    laptop.expect_output("config export hapair.yaml", 0, &["could not be carried over", "512M -> 2G"]);
     assert!(!laptop.text().contains("2G"));
 }
 
@@ -171,28 +171,28 @@ fn an_older_copy_in_the_place_of_the_file_is_refused() {
     desk.add_backup();
     desk.install();
     fs::rename(copy, file).unwrap();
-    desk.says("step hosts", 4, &["would take back", "backup.password"]);
+    desk.expect_output("step hosts", 4, &["would take back", "backup.password"]);
 }
 
 #[test]
 fn without_a_file_either_node_answers_and_an_export_is_complete() {
     let pair = Pair::new();
     let (desk, new) = (Workstation::new(&pair, "desk"), Workstation::empty(&pair, "new"));
-    new.says(&format!("config show {}", host(&pair, 1)), 4, &["no configuration", "hapair install"]);
+    new.expect_output(&format!("config show {}", host(&pair, 1)), 4, &["no configuration", "hapair install"]);
     desk.add_backup();
     desk.install();
     fs::remove_dir_all(&desk.folder).unwrap();
     for node in [1, 2] {
-        new.says(&format!("step hosts {}", host(&pair, node)), 0, &["Nothing to do"]);
+        new.expect_output(&format!("step hosts {}", host(&pair, node)), 0, &["Nothing to do"]);
     }
     assert!(new.run(&format!("config show --secrets {}", host(&pair, 1))).1.contains("geheim-zwei"));
-    new.says(&format!("config show --revision 7 {}", host(&pair, 1)), 2, &["no revision 7"]);
+    new.expect_output(&format!("config show --revision 7 {}", host(&pair, 1)), 2, &["no revision 7"]);
     pair.set_power(1, false);
-    new.says(&format!("config history {}", host(&pair, 1)), 5, &["name the other node"]);
-    new.says(&format!("config history {} {}", host(&pair, 1), host(&pair, 2)), 0, &["revision 1"]);
-    new.says(&format!("config export hapair.yaml {}", host(&pair, 2)), 0, &["restic"]);
+    new.expect_output(&format!("config history {}", host(&pair, 1)), 5, &["name the other node"]);
+    new.expect_output(&format!("config history {} {}", host(&pair, 1), host(&pair, 2)), 0, &["revision 1"]);
+    new.expect_output(&format!("config export hapair.yaml {}", host(&pair, 2)), 0, &["restic"]);
     fs::write(new.folder.join("letter"), "Dear all\n").unwrap();
-    new.says(&format!("config export letter {}", host(&pair, 2)), 2, &["no answers file"]);
+    new.expect_output(&format!("config export letter {}", host(&pair, 2)), 2, &["no answers file"]);
     pair.set_power(1, true);
     new.install();
     assert_eq!(revisions(&pair, 1).len(), 1);
@@ -212,8 +212,8 @@ fn a_node_that_lacks_revisions_gets_them_and_two_histories_are_never_merged() {
         }];
     for damage in damages {
         damage();
-        desk.says("config show", 0, &["revision 2", "/mnt/backup"]);
-        desk.says("step hosts", 0, &["lacks revision 2", "has got the configuration"]);
+        desk.expect_output("config show", 0, &["revision 2", "/mnt/backup"]);
+        desk.expect_output("step hosts", 0, &["lacks revision 2", "has got the configuration"]);
         assert!(are_equal(&pair) && revisions(&pair, 1).len() == 2);
     }
     // The first node was offline with a revision that the second node never received.
@@ -225,9 +225,9 @@ fn a_node_that_lacks_revisions_gets_them_and_two_histories_are_never_merged() {
     desk.install();
     fs::remove_file(last(1)).unwrap();
     fs::write(away.0, away.1).unwrap();
-    desk.says("config history", 0, &["different histories"]);
+    desk.expect_output("config history", 0, &["different histories"]);
     desk.edit("512M", "1G");
-    desk.says("step hosts", 4, &["different histories", "mv /etc/hapair/config"]);
+    desk.expect_output("step hosts", 4, &["different histories", "mv /etc/hapair/config"]);
     fs::remove_dir_all(pair.root(1).join("etc/hapair/config")).unwrap();
     desk.install();
     assert!(are_equal(&pair) && revisions(&pair, 1).len() == 3);
@@ -239,8 +239,8 @@ fn own_templates_are_kept_with_the_answers() {
     let (desk, new) = (Workstation::new(&pair, "desk"), Workstation::empty(&pair, "new"));
     fs::create_dir_all(desk.folder.join("own/upgrades")).unwrap();
     fs::write(desk.folder.join("own/upgrades/apt.conf.tera"), "// our own\n").unwrap();
-    desk.says("step hosts --templates-dir own", 0, &[]);
-    new.says(&format!("render --out out {}", host(&pair, 2)), 0, &[]);
+    desk.expect_output("step hosts --templates-dir own", 0, &[]);
+    new.expect_output(&format!("render --out out {}", host(&pair, 2)), 0, &[]);
     assert_eq!(fs::read_to_string(new.folder.join("out/node1/etc/apt/apt.conf.d/52hapair")).unwrap(), "// our own\n");
 }
 
@@ -266,10 +266,10 @@ fn a_node_can_name_no_file_or_variable_of_the_workstation() {
             )
             .unwrap();
         }
-        new.says(&format!("check {}", host(&pair, 1)), 3, &["the pair keeps nothing for"]);
+        new.expect_output(&format!("check {}", host(&pair, 1)), 3, &["the pair keeps nothing for"]);
         // An export must not turn the reference into one that is resolved on the user's machine.
-        new.says(&format!("config export {name} {}", host(&pair, 1)), 0, &[]);
-        new.says(&format!("check --answers {name}"), 3, &["the secret is empty"]);
+        new.expect_output(&format!("config export {name} {}", host(&pair, 1)), 0, &[]);
+        new.expect_output(&format!("check --answers {name}"), 3, &["the secret is empty"]);
     }
 }
 
@@ -286,13 +286,13 @@ fn replaced_secrets_leave_the_revisions_by_themselves_and_the_history_still_work
         || [1, 2].map(|node| fs::read_to_string(&revisions(&pair, node)[1]).unwrap().matches("outdated").count());
     assert_eq!(count(), [3, 3]);
     desk.edit(&format!("{lines}vms: []"), MAIL);
-    desk.says("step hosts", 0, &["removed from the earlier revisions"]);
+    desk.expect_output("step hosts", 0, &["removed from the earlier revisions"]);
     assert_eq!(count(), [0, 0]);
     fs::remove_dir_all(pair.root(1).join("etc/hapair/config")).unwrap();
     desk.install();
     assert!(count() == [0, 0] && are_equal(&pair));
-    desk.says("config history", 0, &["revision 2", "backup.repository: /mnt/backup (added)"]);
-    drawer.says("plan", 4, &["would take back", "vms[mail]"]);
+    desk.expect_output("config history", 0, &["revision 2", "backup.repository: /mnt/backup (added)"]);
+    drawer.expect_output("plan", 4, &["would take back", "vms[mail]"]);
 }
 
 #[test]
@@ -304,11 +304,11 @@ fn a_comment_stays_in_a_revision_without_a_replaced_secret_until_that_is_asked_f
     desk.edit("vms: []", MAIL);
     desk.install();
     let has_comment = || fs::read_to_string(&revisions(&pair, 2)[0]).unwrap().contains("remark");
-    desk.says("config forget-secrets --dry-run", 0, &["would be removed"]);
+    desk.expect_output("config forget-secrets --dry-run", 0, &["would be removed"]);
     assert!(has_comment());
-    desk.says("config forget-secrets", 0, &["were removed"]);
+    desk.expect_output("config forget-secrets", 0, &["were removed"]);
     assert!(!has_comment());
-    desk.says("config forget-secrets", 0, &["No earlier revision"]);
+    desk.expect_output("config forget-secrets", 0, &["No earlier revision"]);
 }
 
 #[test]
@@ -321,9 +321,9 @@ fn an_old_file_does_not_bring_back_a_password_that_the_revisions_have_lost() {
     desk.install();
     assert!(!fs::read_to_string(&revisions(&pair, 1)[0]).unwrap().contains("geheim-zwei"));
     for stale in [&laptop, &drawer] {
-        stale.says("step hosts", 4, &["would take back", "password"]);
+        stale.expect_output("step hosts", 4, &["would take back", "password"]);
     }
-    assert!(!laptop.says("config export hapair.yaml", 0, &[]).contains("could not be carried over"));
+    assert!(!laptop.expect_output("config export hapair.yaml", 0, &[]).contains("could not be carried over"));
     laptop.install();
     assert_eq!(revisions(&pair, 1).len(), 2);
 }
@@ -362,7 +362,7 @@ fn a_report_has_no_comment_and_no_password_that_an_agent_quotes() {
     let program = pair.root(1).join("local/bin/crm_mon");
     fs::create_dir_all(program.parent().unwrap()).unwrap();
     pair.program(program.to_str().unwrap(), "#!/bin/sh\necho 'refused: MARK1 MARK2'\n");
-    desk.says("report --out report", 0, &[]);
+    desk.expect_output("report --out report", 0, &[]);
     let report = fs::read_to_string(desk.folder.join("report")).unwrap();
     assert_eq!(report.lines().filter(|line| line.contains("MARK")).collect::<Vec<_>>(), [""; 0]);
     assert!(report.contains("refused: ******** ********"), "{report}");

@@ -21,7 +21,7 @@ fn workstation<'a>(pair: &'a Pair, name: &str, instead: &str) -> Workstation<'a>
 /// Infers the design from the packages and files in the plan that a command prints.
 #[track_caller]
 fn planned(desk: &Workstation<'_>, command: &str) -> (&'static str, &'static str) {
-    let plan = desk.says(command, 0, &[]);
+    let plan = desk.expect_output(command, 0, &[]);
     let layout = if plan.contains("/etc/ocfs2/cluster.conf") { "ocfs2" } else { "drbd-per-vm" };
     (layout, if plan.contains("xen-system-amd64") { "xen" } else { "kvm" })
 }
@@ -57,7 +57,7 @@ fn a_new_pair_gets_the_recommended_design_and_keeps_it() {
     let pair = Pair::new();
     let of_ocfs2 = workstation(&pair, "of-ocfs2", ", mount: /data }");
     for command in ["check", "install", "plan --offline"] {
-        of_ocfs2.says(command, 3, &["hapair.yaml:5:", "Add `layout: ocfs2` under `storage`"]);
+        of_ocfs2.expect_output(command, 3, &["hapair.yaml:5:", "Add `layout: ocfs2` under `storage`"]);
     }
     let desk = workstation(&pair, "desk", " }");
     assert_eq!(planned(&desk, "plan"), ("drbd-per-vm", "kvm"));
@@ -81,8 +81,8 @@ fn a_pair_of_an_earlier_release_stays_xen_on_ocfs2() {
     assert_eq!(planned(&desk, "plan --offline"), ("ocfs2", "xen"));
     assert_eq!(planned(&laptop, "plan"), ("ocfs2", "xen"));
     assert_eq!(planned(&laptop, &format!("plan {}", host(&pair, 1))), ("ocfs2", "xen"));
-    laptop.says("config history", 0, &["revision 1"]);
-    laptop.says("plan --format sh", 0, &["mkfs.ocfs2"]);
+    laptop.expect_output("config history", 0, &["revision 1"]);
+    laptop.expect_output("plan --format sh", 0, &["mkfs.ocfs2"]);
 
     // Releases before 0.2.0 kept no revisions. The second node has lost its record as well.
     remove_revisions(&pair);

@@ -65,7 +65,7 @@ fn child_that_installs() {
     let Some(folder) = std::env::var_os(FOLDER).map(PathBuf::from) else { return };
     let pair = Pair(["node1", "node2"].map(|name| Node { name: name.to_owned(), transport: Arc::new(Local::new()) }));
     let (journal, _) = Journal::open(&folder, "x").unwrap();
-    let sink = Mutex::new(Both(journal, report::choose_here(report::Format::Text)));
+    let sink = Mutex::new(Both(journal, report::choose_reporter(report::Format::Text)));
     let cancel = Cancel::listen().unwrap();
     let code = match Engine::new(&pair, &sink, &cancel, RESUME.to_owned()).run(&plan(&folder), None) {
         Ok(Ended::Done { .. }) => exit::DONE,

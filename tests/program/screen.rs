@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use ptyprocess::{PtyProcess, WaitStatus};
 
 /// The timeout for every wait. Even on a busy machine, only a real failure takes this long.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(300);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(300);
 
 pub(crate) const ESC: &str = "\x1b";
 pub(crate) const ENTER: &str = "\r";
@@ -83,7 +83,7 @@ impl Screen {
 
     /// Waits until a condition is true.
     pub(crate) fn until(&self, what: &str, so: impl Fn(&Self) -> bool) {
-        self.within(PATIENCE, what, so);
+        self.within(TIMEOUT, what, so);
     }
 
     /// Like [`Self::until`], with a custom timeout for slow operations.
@@ -140,7 +140,7 @@ impl Screen {
                 Ok(WaitStatus::Signaled(_, signal, _)) => panic!("ended by {signal}:\n{}", self.text()),
                 _ => {}
             }
-            assert!(began.elapsed() < PATIENCE, "it does not end:\n{}", self.text());
+            assert!(began.elapsed() < TIMEOUT, "it does not end:\n{}", self.text());
             std::thread::sleep(Duration::from_millis(30));
         }
     }

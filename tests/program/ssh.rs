@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use hapair::node::ssh::Ssh;
 use hapair::node::target::Target;
-use hapair::node::{Cmd, Lost, Transport, batch, host_key};
+use hapair::node::{Cmd, Transport, TransportError, batch, host_key};
 
-use crate::screen::PATIENCE;
+use crate::screen::TIMEOUT;
 use crate::sshd::{self, Sshd, until};
 
 const NONE: [&str; 0] = [];
@@ -57,7 +57,7 @@ fn at_its_other_address_a_node_has_to_show_the_same_key() {
     };
     assert!(log_in(line(&sshd)).unwrap().ok());
     for known in [line(&stranger), String::new(), format!("{0}@revoked {0}", line(&sshd))] {
-        assert!(matches!(log_in(known), Err(Lost::HostKey(_))));
+        assert!(matches!(log_in(known), Err(TransportError::HostKey(_))));
     }
 }
 
@@ -82,8 +82,8 @@ fn arguments_arrive_as_they_are() {
     argv.extend(nasty);
     let out = ssh.exec(&Cmd::read(argv)).unwrap();
     assert_eq!(out.text(), nasty.map(|arg| format!("{arg}\0")).concat());
-    assert!(matches!(ssh.exec(&Cmd::read(["echo", "a\0b"])), Err(Lost::Refused(_))));
-    assert!(matches!(ssh.exec(&Cmd::read(["echo", &"x".repeat(200_000)])), Err(Lost::Refused(_))));
+    assert!(matches!(ssh.exec(&Cmd::read(["echo", "a\0b"])), Err(TransportError::Refused(_))));
+    assert!(matches!(ssh.exec(&Cmd::read(["echo", &"x".repeat(200_000)])), Err(TransportError::Refused(_))));
 }
 
 #[test]
@@ -91,19 +91,19 @@ fn an_unknown_host_key_is_refused_until_it_is_settled() {
     let sshd = Sshd::start("");
     let target = Target { known_hosts: sshd.path("run known %h"), ..sshd.target() };
     let ssh = Ssh::new(target.clone());
-    let Err(Lost::HostKey(why)) = ssh.exec(&Cmd::read(["true"])) else { panic!() };
-    let scanned = host_key::scan("127.0.0.1", sshd.port, PATIENCE).unwrap();
+    let Err(TransportError::HostKey(why)) = ssh.exec(&Cmd::read(["true"])) else { panic!() };
+    let scanned = host_key::scan("127.0.0.1", sshd.port, TIMEOUT).unwrap();
     let real = scanned[0].fingerprint.clone();
     assert!(why.ends_with(&format!("\nhost_key: {real}")), "{why}");
 
-    assert_eq!(host_key::settle(&target, None), Err(Lost::HostKey(why)));
+    assert_eq!(host_key::ensure_known(&target, None), Err(TransportError::HostKey(why)));
     let other = "SHA256:0000000000000000000000000000000000000000000";
-    let Err(Lost::HostKey(why)) = host_key::settle(&target, Some(other)) else { panic!() };
+    let Err(TransportError::HostKey(why)) = host_key::ensure_known(&target, Some(other)) else { panic!() };
     assert!(why.contains(other) && why.contains(&real), "{why}");
     assert!(ssh.exec(&Cmd::read(["true"])).is_err());
-    host_key::settle(&target, Some(&real)).unwrap();
+    host_key::ensure_known(&target, Some(&real)).unwrap();
     assert!(ssh.exec(&Cmd::read(["true"])).unwrap().ok());
-    host_key::settle(&target, None).unwrap();
+    host_key::ensure_known(&target, None).unwrap();
     assert_eq!(fs::read_to_string(&target.known_hosts).unwrap().lines().count(), 1);
 }
 
@@ -114,13 +114,16 @@ fn a_port_that_was_not_typed_is_that_of_the_ssh_configuration() {
     let host = format!("{config}Host xen1\n  HostName 127.0.0.1\n  Port {}\n", sshd.port);
     fs::write(sshd.path("client"), host).unwrap();
     let target = Target { host: "xen1".to_owned(), port: None, known_hosts: sshd.path("run"), ..sshd.target() };
-    let Err(Lost::HostKey(why)) = host_key::settle(&target, None) else { panic!() };
+    let Err(TransportError::HostKey(why)) = host_key::ensure_known(&target, None) else { panic!() };
     assert!(why.starts_with(&format!("[127.0.0.1]:{} presents SHA256:", sshd.port)), "{why}");
     let real = host_key::scan("127.0.0.1", sshd.port, Duration::from_secs(5)).unwrap()[0].fingerprint.clone();
-    host_key::settle(&target, Some(&real)).unwrap();
+    host_key::ensure_known(&target, Some(&real)).unwrap();
     assert!(Ssh::new(target.clone()).exec(&Cmd::read(["true"])).unwrap().ok());
     // An explicit port is the port that is tried, and nothing listens there.
-    assert!(matches!(host_key::settle(&Target { port: Some(1), ..target }, Some(&real)), Err(Lost::Unreachable(_))));
+    assert!(matches!(
+        host_key::ensure_known(&Target { port: Some(1), ..target }, Some(&real)),
+        Err(TransportError::Unreachable(_))
+    ));
 }
 
 #[test]
@@ -131,8 +134,8 @@ fn what_the_users_own_files_know_is_known() {
     let hashed = Command::new("ssh-keygen").arg("-H").arg("-f").arg(sshd.path("users")).output().unwrap();
     assert!(hashed.status.success());
     assert!(!fs::read_to_string(sshd.path("users")).unwrap().contains("127.0.0.1"));
-    host_key::settle(&target, None).unwrap();
-    host_key::settle(&target, None).unwrap();
+    host_key::ensure_known(&target, None).unwrap();
+    host_key::ensure_known(&target, None).unwrap();
     assert_eq!(fs::read_to_string(&target.known_hosts).unwrap().lines().count(), 1);
     assert!(Ssh::new(target).exec(&Cmd::read(["true"])).unwrap().ok());
 }
@@ -140,14 +143,14 @@ fn what_the_users_own_files_know_is_known() {
 #[test]
 fn a_changed_host_key_is_refused() {
     let mut sshd = Sshd::start("");
-    let old = host_key::scan("127.0.0.1", sshd.port, PATIENCE).unwrap()[0].fingerprint.clone();
+    let old = host_key::scan("127.0.0.1", sshd.port, TIMEOUT).unwrap()[0].fingerprint.clone();
     sshd.down();
     sshd.keygen("host");
     sshd.up();
-    let new = host_key::scan("127.0.0.1", sshd.port, PATIENCE).unwrap()[0].fingerprint.clone();
-    let Err(Lost::HostKey(why)) = Ssh::new(sshd.target()).exec(&Cmd::read(["true"])) else { panic!() };
+    let new = host_key::scan("127.0.0.1", sshd.port, TIMEOUT).unwrap()[0].fingerprint.clone();
+    let Err(TransportError::HostKey(why)) = Ssh::new(sshd.target()).exec(&Cmd::read(["true"])) else { panic!() };
     assert!(why.contains(&old) && why.contains(&new) && why.contains("ssh-keygen -R"), "{why}");
-    let Err(Lost::HostKey(why)) = host_key::settle(&sshd.target(), Some(&new)) else { panic!() };
+    let Err(TransportError::HostKey(why)) = host_key::ensure_known(&sshd.target(), Some(&new)) else { panic!() };
     assert!(why.contains(&old) && why.contains(&new), "{why}");
 }
 
@@ -155,13 +158,13 @@ fn a_changed_host_key_is_refused() {
 fn a_wrong_key_and_a_closed_port_are_told_apart() {
     let mut sshd = Sshd::start("");
     let stranger = Target { key: Some(sshd.path("stranger")), ..sshd.target() };
-    let Err(Lost::Auth(why)) = Ssh::new(stranger).exec(&Cmd::read(["true"])) else { panic!() };
+    let Err(TransportError::Auth(why)) = Ssh::new(stranger).exec(&Cmd::read(["true"])) else { panic!() };
     assert!(why.contains("Permission denied") && why.contains("stranger"), "{why}");
     sshd.down();
-    let Err(Lost::Unreachable(why)) = Ssh::new(sshd.target()).exec(&Cmd::read(["true"])) else { panic!() };
+    let Err(TransportError::Unreachable(why)) = Ssh::new(sshd.target()).exec(&Cmd::read(["true"])) else { panic!() };
     assert!(why.contains("refused"), "{why}");
-    let Err(Lost::Unreachable(why)) =
-        host_key::settle(&Target { known_hosts: sshd.path("none"), ..sshd.target() }, None)
+    let Err(TransportError::Unreachable(why)) =
+        host_key::ensure_known(&Target { known_hosts: sshd.path("none"), ..sshd.target() }, None)
     else {
         panic!()
     };
@@ -178,7 +181,7 @@ fn a_cut_in_mid_command_is_dropped_and_the_next_one_works() {
         assert!(sshd.cut() > 0);
         running.join().unwrap()
     });
-    assert!(matches!(lost, Err(Lost::Dropped(_))), "{lost:?}");
+    assert!(matches!(lost, Err(TransportError::Dropped(_))), "{lost:?}");
     assert!(ssh.exec(&Cmd::read(["true"])).unwrap().ok());
     // A connection that is cut between two commands causes no error.
     assert!(sshd.cut() > 0);
@@ -195,7 +198,7 @@ fn a_restart_is_found_again() {
     assert!(ssh.exec(&Cmd::read(["true"])).unwrap().ok());
     assert!(ssh.is_connected());
     sshd.down();
-    assert!(matches!(ssh.exec(&Cmd::read(["true"])), Err(Lost::Unreachable(_) | Lost::Dropped(_))));
+    assert!(matches!(ssh.exec(&Cmd::read(["true"])), Err(TransportError::Unreachable(_) | TransportError::Dropped(_))));
     assert!(!ssh.is_connected());
     sshd.up();
     assert!(ssh.exec(&Cmd::read(["true"])).unwrap().ok());
@@ -251,7 +254,7 @@ fn child_that_gets_the_ctrl_c() {
         known_hosts: dir.join("known"),
         config_file: Some(dir.join("client")),
         control_dir: dir.join("c"),
-        connect_timeout: PATIENCE,
+        connect_timeout: TIMEOUT,
         pace: 1,
         clock_rate: 1.0,
         sudo: false,
@@ -373,20 +376,20 @@ fn minutes_of_silence_are_told_as_a_broken_connection_and_then_it_works_again() 
     let (lost, took) = std::thread::scope(|threads| {
         let running = threads.spawn(|| {
             // The command's own timeout is much longer.
-            let lost = ssh.exec(&lasting(&sshd).timeout(PATIENCE * 4));
+            let lost = ssh.exec(&lasting(&sshd).timeout(TIMEOUT * 4));
             (lost, start.elapsed())
         });
         until("it begins", || sshd.path("begun").exists());
         wire.silent(true);
         running.join().unwrap()
     });
-    let Err(Lost::Dropped(why)) = &lost else { panic!("{lost:?}") };
+    let Err(TransportError::Dropped(why)) = &lost else { panic!("{lost:?}") };
     assert!(!why.contains("no answer for"), "only its own time was up: {why}");
     println!("a silent link is noticed after {:.0} s", took.as_secs_f64());
 
     // While the proxy stalls, the node accepts connections but its SSH server never responds.
     let deaf = Ssh::new(Target { connect_timeout: Duration::from_secs(2), ..wire.target(&sshd) });
-    let Err(Lost::Unreachable(why)) = deaf.exec(&Cmd::read(["true"])) else { panic!("reached") };
+    let Err(TransportError::Unreachable(why)) = deaf.exec(&Cmd::read(["true"])) else { panic!("reached") };
     assert!(why.to_lowercase().contains("timed out") || why.contains("no answer"), "{why}");
 
     wire.silent(false);
@@ -404,5 +407,5 @@ fn a_command_is_timed_by_the_pace_and_the_clock_of_its_node() {
     // A fast clock tests the same rule without the wait.
     let fast = Ssh::new(Target { clock_rate: 1000.0, ..wire.target(&sshd) });
     let result = fast.exec(&sleep);
-    assert!(matches!(&result, Err(Lost::Dropped(why)) if why.contains("no answer for")), "{result:?}");
+    assert!(matches!(&result, Err(TransportError::Dropped(why)) if why.contains("no answer for")), "{result:?}");
 }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use hapair::node::target::Target;
 
-use crate::screen::PATIENCE;
+use crate::screen::TIMEOUT;
 
 /// A running sshd. Dropping it kills the server and its sessions.
 pub(crate) struct Sshd {
@@ -79,7 +79,7 @@ impl Sshd {
             known_hosts: self.path("known"),
             config_file: Some(self.path("client")),
             control_dir: self.path("c"),
-            connect_timeout: PATIENCE,
+            connect_timeout: TIMEOUT,
             pace: 1,
             clock_rate: 1.0,
             sudo: false,
@@ -177,7 +177,7 @@ pub(crate) fn free_port() -> u16 {
 pub(crate) fn until(what: &str, mut so: impl FnMut() -> bool) {
     let start = Instant::now();
     while !so() {
-        assert!(start.elapsed() < PATIENCE, "{what}");
+        assert!(start.elapsed() < TIMEOUT, "{what}");
         std::thread::sleep(Duration::from_millis(10));
     }
 }

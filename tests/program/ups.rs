@@ -65,13 +65,13 @@ ln -s "$PWD/proc/self" "$PWD/uptime" "$PWD/drbd" /proc && exec "$@"
 "#;
 
 /// A NUT server and a node that share one folder.
-struct Room {
+struct Fixture {
     processes: Vec<duct::Handle>,
     folder: tempfile::TempDir,
     port: u16,
 }
 
-impl Room {
+impl Fixture {
     /// Sets up a node with a wrong password. The node's log messages and the commands that it starts go to `run/log`.
     fn new() -> Self {
         let room = Self { processes: Vec::new(), folder: tempfile::tempdir().unwrap(), port: free_port() };
@@ -145,7 +145,7 @@ impl Room {
     }
 }
 
-impl Drop for Room {
+impl Drop for Fixture {
     fn drop(&mut self) {
         for process in &self.processes {
             drop(process.kill());
@@ -156,7 +156,7 @@ impl Drop for Room {
 
 #[test]
 fn a_foreign_nut_server_waits_until_the_guests_are_off() {
-    let mut room = Room::new();
+    let mut room = Fixture::new();
     let (port, place, user) = (room.port, room.folder.path().display().to_string(), whoami());
     room.write("ups.conf", &format!("[ups]\ndriver = dummy-ups\nport = {place}/ups.seq\n"));
     room.write("ups.seq", "ups.status: OL\nbattery.charge: 100\nbattery.runtime: 3000\n");
@@ -169,10 +169,10 @@ fn a_foreign_nut_server_waits_until_the_guests_are_off() {
     room.write("upsmon.conf", &format!("{monitor}POLLFREQ 1\nPOLLFREQALERT 1\nHOSTSYNC 600\nFINALDELAY 0\n"));
     room.write("lib/pacemaker/cib/cib.xml", "<cib/>");
     room.write("drbd", " 0: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate");
-    room.start(&duct::cmd!(Room::nut("lib/nut/dummy-ups"), "-a", "ups", "-F", "-u", &user));
-    room.start(&duct::cmd!(Room::nut("lib/nut/upsd"), "-F", "-u", &user));
+    room.start(&duct::cmd!(Fixture::nut("lib/nut/dummy-ups"), "-a", "ups", "-F", "-u", &user));
+    room.start(&duct::cmd!(Fixture::nut("lib/nut/upsd"), "-F", "-u", &user));
     until("the server has the UPS", || room.ask("GET VAR ups ups.status").contains("\"OL\""));
-    room.start_isolated(&Room::nut("lib/nut/upsmon"), &["-F", "-p"]);
+    room.start_isolated(&Fixture::nut("lib/nut/upsmon"), &["-F", "-p"]);
     room.start_isolated(&simulator::hapair(), &["ups", "watch"]);
 
     let failure = "run/hapair-ups-login-failure";
@@ -196,7 +196,7 @@ fn a_foreign_nut_server_waits_until_the_guests_are_off() {
 
 #[test]
 fn a_node_that_loses_its_ups_in_a_power_cut_lets_its_peer_read_it() {
-    let mut room = Room::new();
+    let mut room = Fixture::new();
     room.stand_in("upsc", "mkdir /run/asked && echo 'ups.status: OB'");
     room.stand_in("ssh", "echo \"ssh $*\" >>/run/log; echo 'ups.status: OL'");
     room.start_isolated(&simulator::hapair(), &["ups", "watch"]);
@@ -208,7 +208,7 @@ fn a_node_that_loses_its_ups_in_a_power_cut_lets_its_peer_read_it() {
 #[test]
 fn a_node_that_has_only_rebooted_does_not_take_silence_for_mains() {
     for (how, uptime) in [("reboot", "4000.00\n"), ("poweroff", "2000.00\n"), ("", "2000.00\n")] {
-        let mut room = Room::new();
+        let mut room = Fixture::new();
         room.write("lib/hapair/ups-left", how);
         room.write("uptime", "0.00\n");
         room.stand_in("upsc", "IFS=. read -r now _ <uptime; echo $((now + 2000)).00 >uptime; exit 1");

@@ -16,13 +16,13 @@ mod toys;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use hapair::command::ask::{self, Then};
+use hapair::command::ask::{self, AfterWizard};
 use hapair::run::cancel::Cancel;
 use hapair::run::setup::GlobalOptions;
 use hapair::terminal;
 use hapair::ui::wizard::draft::Draft;
 use hapair::ui::wizard::terminal::Terminal;
-use toys::Toys;
+use toys::MockMachines;
 
 use crate::screen::Screen;
 
@@ -30,16 +30,16 @@ use crate::screen::Screen;
 #[test]
 #[ignore = "it is started by the other tests"]
 fn the_wizard_with_toys() {
-    let cancel = Cancel::listen_at_once().unwrap();
+    let cancel = Cancel::listen_with_immediate_exit().unwrap();
     let file = Path::new("half.yaml");
     let (file, text) = (file.exists().then_some(file), std::fs::read_to_string(file).unwrap_or_default());
     let draft = Draft::new(text, PathBuf::from("."));
     let set = |name: &str| std::env::var_os(name).is_some();
-    let mut toys = Toys { odd: set("ODD_TOYS"), in_the_way: set("TOYS_IN_THE_WAY"), ..Toys::default() };
-    let places = GlobalOptions { state_dir: Some(PathBuf::from("state")), ..GlobalOptions::default() };
-    let then = if set("TOYS_INSTALL") { Then::Install { ignore: Vec::new() } } else { Then::Save };
+    let mut toys = MockMachines { odd: set("ODD_TOYS"), in_the_way: set("TOYS_IN_THE_WAY"), ..MockMachines::default() };
+    let global_options = GlobalOptions { state_dir: Some(PathBuf::from("state")), ..GlobalOptions::default() };
+    let then = if set("TOYS_INSTALL") { AfterWizard::Install { ignore: Vec::new() } } else { AfterWizard::Save };
     let mut terminal = Terminal::new();
-    let result = ask::wizard(&mut terminal, &mut toys, file, draft, &places, &then, &cancel);
+    let result = ask::wizard(&mut terminal, &mut toys, file, draft, &global_options, &then, &cancel);
     let code = match result {
         Ok(code) => i32::from(code),
         Err(error) if error.is::<hapair::ui::wizard::asker::Interrupted>() => 130,

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 
 /// Variables of the calling make, which must not reach a make that a command starts.
-const OF_THE_CALLER: [&str; 6] = ["MAKEFLAGS", "MAKEOVERRIDES", "MAKELEVEL", "MINUTES", "NAME", "PART"];
+const CALLER_VARIABLES: [&str; 6] = ["MAKEFLAGS", "MAKEOVERRIDES", "MAKELEVEL", "MINUTES", "NAME", "PART"];
 
 pub(crate) struct Ended {
     pub(crate) success: bool,
@@ -24,7 +24,7 @@ pub(crate) fn run(root: &Path, name: &str, command: &duct::Expression, follow: b
     let log = fs::create_dir_all(&folder).and_then(|()| File::create(&path));
     let log = log.with_context(|| format!("creating {}", path.display()))?;
     let mut written = File::open(&path)?;
-    let command = OF_THE_CALLER.iter().fold(command.dir(root), |command, name| command.env_remove(name));
+    let command = CALLER_VARIABLES.iter().fold(command.dir(root), |command, name| command.env_remove(name));
     let began = Instant::now();
     let child = command.stdin_null().stderr_to_stdout().stdout_file(log).unchecked().start();
     let child = child.with_context(|| format!("starting {name}"))?;

@@ -7,11 +7,11 @@ use std::fmt::Write as _;
 use anyhow::{Context, Result, bail};
 
 use hapair::answers::written;
-use hapair::command::{plan, print, say};
-use hapair::judge::status::ClusterStatus;
+use hapair::command::{plan, print, print_message};
+use hapair::diagnosis::status::ClusterStatus;
 use hapair::lab::{command, proof, write_private};
 use hapair::node::{At, Cmd, quote};
-use hapair::plan::action::partition::MAKE_IT;
+use hapair::plan::action::partition::CREATE_HINT;
 use hapair::run::setup::{GlobalOptions, Setup};
 
 /// The steps that replace the keys, in the order that `status` gives.
@@ -21,7 +21,7 @@ const STEPS: [&str; 2] = ["drbd-resource", "messaging"];
 ///
 /// # Errors
 /// When a part of the script fails, or the VM doesn't keep running while the keys are replaced.
-pub(super) fn build(stage: &proof::Stage<'_>) -> Result<()> {
+pub(super) fn build(stage: &proof::ProofContext<'_>) -> Result<()> {
     let folder = &stage.setup.state;
     let answers = folder.join("by-hand.yaml");
     write_private(&answers, &written::text(&stage.setup.answers)?)?;
@@ -34,11 +34,12 @@ pub(super) fn build(stage: &proof::Stage<'_>) -> Result<()> {
     );
     std::fs::write(&config, lines).context("writing the ssh configuration")?;
     let lab = Some(stage.lab.hypervisor());
-    let places = GlobalOptions { ssh_config: Some(config), identity: None, lab, ..stage.setup.places.clone() };
-    let setup = Setup::load(&answers, places, hapair::answers::load::Secrets::Leave)?;
+    let global_options =
+        GlobalOptions { ssh_config: Some(config), identity: None, lab, ..stage.setup.global_options.clone() };
+    let setup = Setup::load(&answers, global_options, hapair::answers::load::Secrets::Leave)?;
     let script = plan::text(&setup, &plan::Options { step: None, offline: true, format: plan::Format::Sh })?;
     let typed = with_input(&setup, &with_printed_keys(&script)?)?;
-    say("building the pair by hand, with the printed script");
+    print_message("building the pair by hand, with the printed script");
     command::run_with_input("paste the printed script", "bash", &["-s"], typed.as_bytes())?;
     print("proof: the printed script, pasted part by part, builds a pair with fencing and a VM\n")?;
     proof::prove_health(stage)?;
@@ -54,7 +55,7 @@ fn with_input(setup: &Setup, script: &str) -> Result<String> {
     let mut parts = script.split("\n# === ");
     text.push_str(parts.next().unwrap_or_default());
     for part in parts {
-        if let Some((_, rest)) = part.split_once(MAKE_IT) {
+        if let Some((_, rest)) = part.split_once(CREATE_HINT) {
             let make = rest.split_once(". ").map_or(rest, |(make, _)| make);
             let _ = writeln!(text, "\non both {}", quote::line(&["sh", "-c", make].map(str::to_owned)));
         }
@@ -86,10 +87,10 @@ fn with_printed_keys(script: &str) -> Result<String> {
 }
 
 /// `status` reports the printed keys, the steps that it names replace them, and the VM keeps running.
-fn renew_keys(stage: &proof::Stage<'_>) -> Result<()> {
+fn renew_keys(stage: &proof::ProofContext<'_>) -> Result<()> {
     let told = || {
-        let status = ClusterStatus::look(&stage.setup.answers, stage.pair);
-        status.troubles.into_iter().filter(|trouble| trouble.kind.name() == "printed-key").collect::<Vec<_>>()
+        let status = ClusterStatus::query(&stage.setup.answers, stage.pair);
+        status.problems.into_iter().filter(|problem| problem.kind.name() == "printed-key").collect::<Vec<_>>()
     };
     let before = told();
     if before.len() != 2 {
@@ -123,7 +124,7 @@ cat /proc/sys/kernel/random/boot_id",
 }
 
 /// Sets a VM's target role in the cluster, and waits until the cluster has applied it.
-fn set_role(stage: &proof::Stage<'_>, vm: &str, role: &str) -> Result<()> {
+fn set_role(stage: &proof::ProofContext<'_>, vm: &str, role: &str) -> Result<()> {
     let set = ["crm_resource", "--resource", vm, "--meta", "--set-parameter", "target-role", "--parameter-value", role];
     let wait = Cmd::write(["crm_resource", "--wait", "--timeout=300s"]).timeout(std::time::Duration::from_secs(320));
     for cmd in [Cmd::write(set), wait] {
@@ -133,7 +134,7 @@ fn set_role(stage: &proof::Stage<'_>, vm: &str, role: &str) -> Result<()> {
 }
 
 /// Restarts the VM that was stopped for the fencing test.
-pub(super) fn restart_vm(stage: &proof::Stage<'_>) -> Result<()> {
+pub(super) fn restart_vm(stage: &proof::ProofContext<'_>) -> Result<()> {
     let vm = stage.setup.answers.vms.first().context("the answers have no VM")?;
     set_role(stage, &vm.name, "Started")
 }

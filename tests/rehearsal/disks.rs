@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 
-use hapair::lab::proof::{self, Stage, Tick};
+use hapair::lab::proof::{self, ProofContext, Tick};
 use hapair::lab::wait::Wait;
 use hapair::node::{At, Cmd};
 use hapair::plan::variables::mirror;
@@ -16,12 +16,12 @@ const MORE: u64 = 8;
 /// How many ticks the VM writes after the snapshot, so that the rollback is visible.
 const TICKS: u64 = 10;
 
-fn vm_command(stage: &Stage<'_>, words: &[&str]) -> Result<()> {
+fn vm_command(stage: &ProofContext<'_>, words: &[&str]) -> Result<()> {
     let words: Vec<&str> = std::iter::once("vm").chain(words.iter().copied()).collect();
     stage.hapair.run_ok(&words, stage.cancel).map(drop)
 }
 
-fn tick(stage: &Stage<'_>, name: &str) -> Result<Tick> {
+fn tick(stage: &ProofContext<'_>, name: &str) -> Result<Tick> {
     proof::ticks(stage.setup, stage.pair, At::First, name)
 }
 
@@ -29,7 +29,7 @@ fn tick(stage: &Stage<'_>, name: &str) -> Result<Tick> {
 ///
 /// # Errors
 /// When a command fails, or the disk doesn't have the expected content.
-pub(super) fn prove(stage: &Stage<'_>, name: &str) -> Result<()> {
+pub(super) fn prove(stage: &ProofContext<'_>, name: &str) -> Result<()> {
     vm_command(stage, &["snapshot", name, LABEL])?;
     let kept = tick(stage, name)?;
     let mut wait =
@@ -39,7 +39,7 @@ pub(super) fn prove(stage: &Stage<'_>, name: &str) -> Result<()> {
         if now.count >= kept.count + TICKS {
             break now;
         }
-        wait.again(&format!("tick {}", now.count))?;
+        wait.pause_or_time_out(&format!("tick {}", now.count))?;
     };
     if later.boot_id != kept.boot_id {
         bail!("{name} was rebooted for a snapshot");

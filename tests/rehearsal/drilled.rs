@@ -5,22 +5,22 @@ use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
 
-use hapair::command::{drill, operation, say};
+use hapair::command::{drill, operation, print_message};
 use hapair::drill::Part;
 use hapair::drill::injector::{FaultInjector, Plug};
 use hapair::lab::machines::{Lab, Link, Machine};
-use hapair::lab::proof::Stage;
+use hapair::lab::proof::ProofContext;
 use hapair::run::setup::Setup;
 use hapair::ui::report::Format;
 
 /// Pulls cables and plugs for the drill: at the bridges, the BMCs and the power strips.
-struct AtTheMachines<'a> {
+struct LabFaultInjector<'a> {
     lab: &'a mut dyn Lab,
     setup: &'a Setup,
 }
 
-impl FaultInjector for AtTheMachines<'_> {
-    fn pulls(&self) -> bool {
+impl FaultInjector for LabFaultInjector<'_> {
+    fn can_unplug(&self) -> bool {
         true
     }
 
@@ -28,7 +28,7 @@ impl FaultInjector for AtTheMachines<'_> {
         match plug {
             Plug::Links => [Link::Cluster, Link::Second].into_iter().try_for_each(|link| self.lab.set_link(link, up)),
             Plug::Bmcs => {
-                self.lab.set_strips(up)?;
+                self.lab.set_power_strips(up)?;
                 Machine::BOTH.into_iter().try_for_each(|machine| self.lab.set_bmc(machine, up))
             }
         }
@@ -36,10 +36,13 @@ impl FaultInjector for AtTheMachines<'_> {
 
     /// With fencing by SSH, powers a stopped machine on again, because there is no BMC to do so. A User-Mode Linux
     /// machine stops when its kernel panics.
-    fn meanwhile(&mut self) -> Result<()> {
+    fn on_wait(&mut self) -> Result<()> {
         for machine in Machine::BOTH {
             if self.setup.answers.fencing.method.uses_ssh() && !self.lab.is_on(machine) {
-                say(&format!("{} has stopped; switching it on", self.setup.answers.nodes[machine.index()].name));
+                print_message(&format!(
+                    "{} has stopped; switching it on",
+                    self.setup.answers.nodes[machine.index()].name
+                ));
                 self.lab.power_on(machine)?;
             }
         }
@@ -48,13 +51,13 @@ impl FaultInjector for AtTheMachines<'_> {
 }
 
 /// Runs the drill on the machines.
-pub(super) fn run(only: &[Part], report: Option<PathBuf>, format: Format, stage: &mut Stage<'_>) -> Result<()> {
-    let Stage { lab, setup, cancel, .. } = stage;
+pub(super) fn run(only: &[Part], report: Option<PathBuf>, format: Format, stage: &mut ProofContext<'_>) -> Result<()> {
+    let ProofContext { lab, setup, cancel, .. } = stage;
     let ground = format!(
         "A rehearsal on two throw-away machines ({}): these times say nothing about a real pair.",
         lab.engine()
     );
-    let hand = RefCell::new(AtTheMachines { lab: &mut **lab, setup });
+    let hand = RefCell::new(LabFaultInjector { lab: &mut **lab, setup });
     let run = operation::Options {
         vm: None,
         dry_run: false,

@@ -20,10 +20,10 @@ use anyhow::{Context, Result, bail};
 
 use self::tally::Tally;
 use self::watch::Watch;
-use hapair::command::say;
+use hapair::command::print_message;
 use hapair::exit;
 use hapair::lab::machines::Machine;
-use hapair::lab::proof::Stage;
+use hapair::lab::proof::ProofContext;
 use hapair::lab::wait::{Interrupted, Wait};
 
 /// What is injected into an install.
@@ -46,17 +46,17 @@ const LIMIT: Duration = Duration::from_secs(3600);
 
 /// The longest time that the first machine to lose power in a place stays off. By then an installer that gets no
 /// response has exited, and an installer that waits for the machine to return (from a fencing test) can continue.
-const DARK: Duration = Duration::from_secs(180);
+const LONG_OUTAGE: Duration = Duration::from_secs(180);
 
 /// How long the second machine stays off. It boots before anyone has noticed that it was gone.
-const BLINK: Duration = Duration::from_secs(2);
+const SHORT_OUTAGE: Duration = Duration::from_secs(2);
 
 /// How long a machine is off at most while its BMC resets it.
 const RESET: Duration = Duration::from_secs(5);
 
 /// How many consecutive runs may start while a machine is unreachable, because it is rebooting after the previous fault
 /// or after being fenced.
-const AWAY: usize = 3;
+const MAX_UNREACHABLE_RUNS: usize = 3;
 
 /// Delays in milliseconds between an action's announcement and the kill. All are shorter than a command takes on these
 /// machines, so the kill comes before the result.
@@ -71,7 +71,7 @@ const CUT_AFTER: [u64; 3] = [0, 40, 150];
 ///
 /// # Errors
 /// When a run fails for any other reason than the injected fault, or a place was never hit.
-pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: &[&str]) -> Result<usize> {
+pub(super) fn run(stage: &mut ProofContext<'_>, fault: Fault, steps: &[String], words: &[&str]) -> Result<usize> {
     let mut watch = Watch::new(stage.setup.state.join("journal.jsonl"));
     let [first, second] = &stage.setup.answers.nodes;
     let names = [first.name.as_str(), second.name.as_str()];
@@ -82,12 +82,12 @@ pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: 
     'runs: loop {
         watch.begin()?;
         let began = Instant::now();
-        let child = stage.hapair.begin(words)?;
+        let child = stage.hapair.spawn(words)?;
         // The last power failure in this run, until the run's reaction to it is known.
         let mut cut: Option<String> = None;
         loop {
             let ended = child.try_wait().context("the installer's process")?.map(|output| output.status.code());
-            tally.learn(&watch.look()?);
+            tally.learn(&watch.query()?);
             match (ended, cut.take()) {
                 // Success, a failed step or an unreachable node: a power failure must not have any other result.
                 (Some(Some(code)), Some(line))
@@ -97,10 +97,12 @@ pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: 
                     continue 'runs;
                 }
                 (Some(Some(0)), None) => break 'runs,
-                (Some(Some(code)), None) if code == i32::from(exit::UNREACHABLE) && count > 0 && away < AWAY => {
+                (Some(Some(code)), None)
+                    if code == i32::from(exit::UNREACHABLE) && count > 0 && away < MAX_UNREACHABLE_RUNS =>
+                {
                     away += 1;
                     both_back(stage)?;
-                    say(&format!("a machine was booting: exit {code}; trying again"));
+                    print_message(&format!("a machine was booting: exit {code}; trying again"));
                     continue 'runs;
                 }
                 (Some(code), _) => {
@@ -138,7 +140,7 @@ pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: 
             let late = |hit: bool| if hit { "" } else { " (after its result)" };
             let Some(machine) = target.machine else {
                 end(&child)?;
-                tally.learn(&watch.look()?);
+                tally.learn(&watch.query()?);
                 let hit = tally.done(&watch.open, None);
                 tally.record(&format!("{at}  installer killed{}, resumed", late(hit)));
                 continue 'runs;
@@ -146,9 +148,9 @@ pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: 
             let name = names[machine.index()];
             if let Some(seconds) = silence::seconds(fault) {
                 stage.lab.set_login(machine, false)?;
-                tally.learn(&watch.look()?);
+                tally.learn(&watch.query()?);
                 let hit = tally.done(&watch.open, Some(machine));
-                let (ended, what) = silence::keep(stage, words, &child, &mut watch, machine, seconds)?;
+                let (ended, what) = silence::wait_out(stage, words, &child, &mut watch, machine, seconds)?;
                 tally.record(&format!("{at}  {name} unreachable for {seconds} s{}: {what}", late(hit)));
                 if ended {
                     continue 'runs;
@@ -156,12 +158,12 @@ pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: 
                 continue;
             }
             stage.lab.power_off(machine)?;
-            tally.learn(&watch.look()?);
+            tally.learn(&watch.query()?);
             let hit = tally.done(&watch.open, Some(machine));
             if fresh {
-                wait(&child, stage, DARK)?;
+                wait(&child, stage, LONG_OUTAGE)?;
             } else {
-                std::thread::sleep(BLINK);
+                std::thread::sleep(SHORT_OUTAGE);
             }
             stage.lab.power_on(machine)?;
             both_back(stage)?;
@@ -175,8 +177,9 @@ pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: 
 
 /// Waits until both machines answer again. A machine that stays off is switched on, as a user would do: its peer may
 /// have lost power between switching it off and on, or its kernel has crashed.
-fn both_back(stage: &mut Stage<'_>) -> Result<()> {
-    let off = |stage: &mut Stage<'_>| Machine::BOTH.into_iter().filter(|at| !stage.lab.is_on(*at)).collect::<Vec<_>>();
+fn both_back(stage: &mut ProofContext<'_>) -> Result<()> {
+    let off =
+        |stage: &mut ProofContext<'_>| Machine::BOTH.into_iter().filter(|at| !stage.lab.is_on(*at)).collect::<Vec<_>>();
     if !off(stage).is_empty() {
         std::thread::sleep(RESET);
         for machine in off(stage) {
@@ -187,7 +190,7 @@ fn both_back(stage: &mut Stage<'_>) -> Result<()> {
 }
 
 /// Waits until the installer has noticed that a machine is gone, and has ended. Returns its exit code, or `None` if it is still running.
-fn wait(child: &duct::Handle, stage: &Stage<'_>, limit: Duration) -> Result<Option<i32>> {
+fn wait(child: &duct::Handle, stage: &ProofContext<'_>, limit: Duration) -> Result<Option<i32>> {
     let mut wait = Wait::new(stage.cancel, "the installer to end", LIMIT, Duration::from_millis(200));
     let began = Instant::now();
     loop {
@@ -197,7 +200,7 @@ fn wait(child: &duct::Handle, stage: &Stage<'_>, limit: Duration) -> Result<Opti
         if began.elapsed() > limit {
             return Ok(None);
         }
-        if let Err(error) = wait.again("it is still running") {
+        if let Err(error) = wait.pause_or_time_out("it is still running") {
             end(child)?;
             return Err(error);
         }

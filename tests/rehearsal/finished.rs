@@ -1,13 +1,13 @@
 //! On a finished pair, `hapair check` must not complain about anything that hapair created, and `hapair plan` finds nothing to do.
 
 use anyhow::{Result, ensure};
-use hapair::command::check::{self, Checked};
+use hapair::command::check::{self, CheckReport};
 use hapair::command::{plan, print};
 use hapair::run::setup::Setup;
 
 /// There must be no finding that the fresh machines didn't have.
-pub(super) fn prove_check(setup: &Setup, fresh: &Checked) -> Result<()> {
-    let checked = check::on(setup, &setup.connect(false)?)?;
+pub(super) fn prove_check(setup: &Setup, fresh: &CheckReport) -> Result<()> {
+    let checked = check::check_pair(setup, &setup.connect(false)?)?;
     let new: Vec<String> = checked
         .findings
         .iter()

@@ -2,12 +2,12 @@
 
 use anyhow::{Context, Result, bail};
 
-use hapair::lab::proof::{self, Stage};
+use hapair::lab::proof::{self, ProofContext};
 use hapair::node::{At, Cmd};
 
 const NAME: &str = "extra";
 
-pub(super) fn prove(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn prove(stage: &ProofContext<'_>) -> Result<()> {
     let hapair = stage.hapair;
     let answers = || std::fs::read_to_string(&hapair.answers).context("reading the answers again");
     let before = answers()?;

@@ -5,7 +5,7 @@ use anyhow::{Context as _, Result, bail};
 
 use hapair::answers::Layout;
 use hapair::lab::program::Program;
-use hapair::lab::proof::{self, Stage};
+use hapair::lab::proof::{self, ProofContext};
 use hapair::node::{At, Cmd};
 use hapair::pair::lvm::GROUP;
 use hapair::plan::variables::vm_disk;
@@ -27,7 +27,7 @@ dd if="$disk" bs=4096 skip=1 count="$3" 2>/dev/null | sha256sum
 ///
 /// # Errors
 /// When a command fails, or a VM's disk does not have the content of its image.
-pub(super) fn prove(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn prove(stage: &ProofContext<'_>) -> Result<()> {
     let answers = &stage.setup.answers;
     let hapair = stage.hapair;
     let image: Vec<u8> = (0..MIB << 17).flat_map(|number: usize| (number as u64).to_be_bytes()).collect();
@@ -64,7 +64,7 @@ pub(super) fn prove(stage: &Stage<'_>) -> Result<()> {
 
 /// Imports a guest with its own configuration and two disks. Both disks are rolled back to a snapshot, and deleted with
 /// the VM.
-fn prove_configuration(stage: &Stage<'_>, hapair: &Program, first: &str, image: &[u8]) -> Result<String> {
+fn prove_configuration(stage: &ProofContext<'_>, hapair: &Program, first: &str, image: &[u8]) -> Result<String> {
     const CONFIGURATION: &str = r#"
 set -e
 head -c 8M /dev/urandom >/root/second.raw

@@ -6,12 +6,12 @@ use std::time::Instant;
 use anyhow::{Context, Result};
 use clap::Parser;
 use hapair::answers::{LabProfile, Layout};
-use hapair::command::check::Checked;
-use hapair::command::say;
+use hapair::command::check::CheckReport;
+use hapair::command::print_message;
 use hapair::drill::Part;
 use hapair::exit;
 use hapair::lab::absence::{self, Loss};
-use hapair::lab::proof::Stage;
+use hapair::lab::proof::ProofContext;
 use hapair::lab::scenario::{self, Scenario};
 use hapair::lab::times::Times;
 use hapair::lab::{self, Options};
@@ -72,7 +72,7 @@ struct Matrix {
     #[arg(long, value_name = "FILE.html")]
     drill_report: Option<PathBuf>,
     #[command(flatten)]
-    places: GlobalOptions,
+    global_options: GlobalOptions,
 }
 
 /// The hapair under test: the built binary, or `$PROGRAM`, a copy that a concurrent build can't replace.
@@ -84,15 +84,17 @@ pub(crate) fn program() -> PathBuf {
 #[ignore = "tests/rehearsal/run and the other tests start it"]
 fn driver() -> Result<()> {
     let mut matrix = Matrix::parse_from(std::env::var(OPTIONS).context("run tests/rehearsal/run")?.lines());
-    let catalog = Catalog::load(matrix.places.steps_dir.as_deref())?;
+    let catalog = Catalog::load(matrix.global_options.steps_dir.as_deref())?;
     matrix.fault_in = step_ranges::expand(&catalog, &matrix.fault_in)?;
     matrix.cut_dpkg_in = step_ranges::expand(&catalog, &matrix.cut_dpkg_in)?;
     // The images of `--in-use` contain test patterns, not an operating system.
-    let lab = matrix.in_use.then_some(LabProfile::StandIn).or(matrix.places.lab);
-    let code = lab::run(&matrix.lab, GlobalOptions { lab, ..matrix.places.clone() }, &matrix).unwrap_or_else(|error| {
-        say(&format!("{error:#}"));
-        exit::STEP_FAILED
-    });
+    let lab = matrix.in_use.then_some(LabProfile::StandIn).or(matrix.global_options.lab);
+    let code = lab::run(&matrix.lab, GlobalOptions { lab, ..matrix.global_options.clone() }, &matrix).unwrap_or_else(
+        |error| {
+            print_message(&format!("{error:#}"));
+            exit::STEP_FAILED
+        },
+    );
     std::process::exit(code.into())
 }
 
@@ -101,7 +103,7 @@ impl Scenario for Matrix {
         Some(program())
     }
 
-    fn install(&self, stage: &mut Stage<'_>, times: &mut Times) -> Result<u8> {
+    fn install(&self, stage: &mut ProofContext<'_>, times: &mut Times) -> Result<u8> {
         // Not on emulated machines: there, scanning takes the processor time that the cluster's monitors need.
         let scan = stage.lab.engine() == "uml" && self.lab.load.is_none();
         let lists = scan.then(|| ProcessLists::watch(stage.setup, &stage.lab.bmcs())).transpose()?;
@@ -133,7 +135,7 @@ impl Scenario for Matrix {
         Ok(exit::DONE)
     }
 
-    fn prove(&self, stage: &mut Stage<'_>, times: &mut Times) -> Result<()> {
+    fn prove(&self, stage: &mut ProofContext<'_>, times: &mut Times) -> Result<()> {
         if let Some(only) = &self.drill {
             let began = Instant::now();
             drilled::run(only, self.drill_report.clone(), self.lab.format, stage)?;
@@ -162,7 +164,7 @@ impl Scenario for Matrix {
         Ok(())
     }
 
-    fn finish(&self, setup: &Setup, fresh: Option<&Checked>) -> Result<()> {
+    fn finish(&self, setup: &Setup, fresh: Option<&CheckReport>) -> Result<()> {
         fresh.map_or(Ok(()), |fresh| finished::prove_check(setup, fresh))?;
         finished::prove_plan(setup)
     }

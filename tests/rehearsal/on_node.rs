@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-use hapair::answers::{Reach, written};
+use hapair::answers::{Connection, written};
 use hapair::command::print;
-use hapair::lab::proof::{self, Stage};
+use hapair::lab::proof::{self, ProofContext};
 use hapair::lab::wait::Wait;
 use hapair::lab::{command, write_private};
 use hapair::node::{At, Cmd};
@@ -48,7 +48,7 @@ const START: &str = r#"systemd-run --quiet --unit=hapair-rehearsed --setenv=HOME
 ///
 /// # Errors
 /// When the install doesn't finish, or never had to resume after a reboot.
-pub(super) fn install(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn install(stage: &ProofContext<'_>) -> Result<()> {
     let answers = &stage.setup.answers;
     // This folder is removed together with the rehearsal.
     let scratch = stage.setup.state.join("on-node");
@@ -67,8 +67,8 @@ pub(super) fn install(stage: &Stage<'_>) -> Result<()> {
 }
 
 /// Copies the program, a key and the answers to the first machine. Returns the command line of the install.
-fn copy_files(stage: &Stage<'_>, scratch: &Path) -> Result<String> {
-    let Stage { setup, pair, .. } = stage;
+fn copy_files(stage: &ProofContext<'_>, scratch: &Path) -> Result<String> {
+    let ProofContext { setup, pair, .. } = stage;
     let put = |path: &str, mode: &str, bytes: &[u8]| {
         let cmd = Cmd::write_sh(WRITE_FILE, [path, mode]).stdin(bytes).secret(true).timeout(Duration::from_secs(600));
         proof::exec(pair, At::First, &cmd).map(drop)
@@ -78,34 +78,34 @@ fn copy_files(stage: &Stage<'_>, scratch: &Path) -> Result<String> {
         "this build of hapair does not run on the machine: build it on the machine's Debian release, or an older one",
     )?;
     let identity = format!("{FOLDER}/login");
-    let key = setup.places.identity.as_deref().context("the machines' key")?;
+    let key = setup.global_options.identity.as_deref().context("the machines' key")?;
     put(&identity, "600", &std::fs::read(key).with_context(|| format!("reading {}", key.display()))?)?;
 
     let told = proof::exec(pair, At::Second, &Cmd::read(["ssh-keygen", "-lf", "/etc/ssh/ssh_host_ed25519_key.pub"]))?;
     let fingerprint = told.split_whitespace().nth(1).context("no fingerprint of the second machine's host key")?;
     let mut answers = setup.answers.clone();
     let [first, second] = &mut answers.nodes;
-    first.ssh = Reach::Local;
-    second.ssh = Reach::Ssh { user: "root".to_owned(), host: second.address.to_string(), port: None };
+    first.ssh = Connection::Local;
+    second.ssh = Connection::Ssh { user: "root".to_owned(), host: second.address.to_string(), port: None };
     second.host_key = Some(fingerprint.to_owned());
     let file = format!("{FOLDER}/answers.yaml");
     put(&file, "600", written::text(&answers)?.as_bytes())?;
 
-    let places = GlobalOptions {
+    let global_options = GlobalOptions {
         state_dir: Some(Path::new(FOLDER).join(STATE)),
         identity: Some(identity.into()),
         lab: Some(stage.lab.hypervisor()),
         ..GlobalOptions::default()
     };
-    let line = places.command("install", Path::new(&file)).replacen("hapair", PROGRAM, 1);
+    let line = global_options.command("install", Path::new(&file)).replacen("hapair", PROGRAM, 1);
     let line = format!("{line} --continue-after-reboot");
     print(&format!("{} runs {}\n  {line}\n", answers.nodes[0].name, version.trim()))?;
     Ok(line)
 }
 
 /// Waits until the install has finished; returns how many runs that took.
-fn until_done(stage: &Stage<'_>, scratch: &Path) -> Result<usize> {
-    let Stage { setup, pair, cancel, .. } = stage;
+fn until_done(stage: &ProofContext<'_>, scratch: &Path) -> Result<usize> {
+    let ProofContext { setup, pair, cancel, .. } = stage;
     let node = pair.at(At::First);
     let journal = format!("{FOLDER}/{STATE}/{}/journal.jsonl", setup.answers.cluster);
     let mut wait = Wait::new(cancel, format!("the install on {}", node.name), LIMIT, EVERY);
@@ -151,7 +151,7 @@ fn until_done(stage: &Stage<'_>, scratch: &Path) -> Result<usize> {
                 lost.to_string()
             }
         };
-        wait.again(&missing)?;
+        wait.pause_or_time_out(&missing)?;
     }
 }
 

@@ -4,14 +4,14 @@ use anyhow::{Context, Result, ensure};
 use hapair::answers::Layout;
 use hapair::command::print;
 use hapair::lab::guest_proof::GuestProof;
-use hapair::lab::proof::{self, Stage};
+use hapair::lab::proof::{self, ProofContext};
 use hapair::node::{At, Cmd};
 
 use crate::faults::{self, Fault};
 
 /// Undoes everything and installs again; the data must survive. If `killed` is set, `undo` is killed in each of its
 /// steps.
-pub(super) fn prove(stage: &mut Stage<'_>, guest: &mut GuestProof, killed: bool) -> Result<()> {
+pub(super) fn prove(stage: &mut ProofContext<'_>, guest: &mut GuestProof, killed: bool) -> Result<()> {
     let storage = &stage.setup.answers.storage;
     let file = (storage.layout == Layout::Ocfs2).then(|| format!("{}/.kept-by-undo", storage.mount));
     ensure!(
@@ -22,7 +22,7 @@ pub(super) fn prove(stage: &mut Stage<'_>, guest: &mut GuestProof, killed: bool)
         proof::exec(stage.pair, At::First, &Cmd::write_sh("echo kept >\"$1\" && sync", [file]))?;
     }
     let mut count = 0;
-    guest.through(stage, "undo and a new install", Some(true), |stage| {
+    guest.verify_during(stage, "undo and a new install", Some(true), |stage| {
         count = undo(stage, killed)?;
         stage.hapair.run_ok(&["install"], stage.cancel)?;
         stage.reconnect()
@@ -40,7 +40,7 @@ pub(super) fn prove(stage: &mut Stage<'_>, guest: &mut GuestProof, killed: bool)
 }
 
 /// Returns how many things were undone.
-fn undo(stage: &mut Stage<'_>, killed: bool) -> Result<usize> {
+fn undo(stage: &mut ProofContext<'_>, killed: bool) -> Result<usize> {
     let undo = ["undo", "--confirm", &stage.setup.answers.cluster];
     let count = if killed {
         // Killing it once per step is enough: the tests on simulated nodes cover every event within the steps.

@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use hapair::pair::drbd::{self, Connection, VOLUMES};
+use hapair::pair::drbd::{self, Connection, VOLUME_MINOR_STEP};
 use hapair::plan::template::Templates;
 use serde_json::json;
 
@@ -32,7 +32,7 @@ fn render(template: &str) -> String {
         "platform": { "paths": { "fence_peer": "false" } },
         "node": { "name": "node1" },
         "peer": { "name": "node2" },
-        "drbd": { "volumes": VOLUMES },
+        "drbd": { "volumes": VOLUME_MINOR_STEP },
         "timing": { "fast": false },
         "quorum": { "resume_seconds": 230 },
     });

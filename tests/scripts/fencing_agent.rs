@@ -16,7 +16,7 @@ echo '<resource-agent><parameters><parameter name=\"ip\" unique=\"0\"/><paramete
 ";
 
 /// The step's scripts that contain these words.
-fn looks(words: &str) -> Vec<String> {
+fn check_scripts(words: &str) -> Vec<String> {
     let catalog = Catalog::load(None).unwrap();
     let actions = catalog.step("stonith").unwrap().actions.iter().map(|entry| entry.action().unwrap());
     let scripts = actions.filter_map(|action| match action {
@@ -32,7 +32,7 @@ fn looks(words: &str) -> Vec<String> {
 
 #[test]
 fn a_parameter_that_the_agent_does_not_have_is_named_and_so_is_an_agent_that_there_is_not() {
-    let [script, of_levels] = &looks("--metadata")[..] else { panic!("one for an agent, one for levels") };
+    let [script, of_levels] = &check_scripts("--metadata")[..] else { panic!("one for an agent, one for levels") };
     assert_eq!(script, of_levels);
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("stonith_admin");
@@ -55,7 +55,7 @@ fn a_parameter_that_the_agent_does_not_have_is_named_and_so_is_an_agent_that_the
 
 #[test]
 fn an_sbd_disk_whose_times_can_not_work_is_named() {
-    let [script] = &looks("dump 2>/dev/null")[..] else { panic!("one look") };
+    let [script] = &check_scripts("dump 2>/dev/null")[..] else { panic!("one look") };
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("sbd");
     let here = folder.path().to_str().unwrap();

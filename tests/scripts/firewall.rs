@@ -45,8 +45,8 @@ wait"#;
 /// The attempts that reach the first node of the pair in the answers file `name`.
 fn reaching(name: &str, attempts: &[&str]) -> Vec<String> {
     let state = tempfile::tempdir().unwrap();
-    let places = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };
-    let setup = Setup::load(&Path::new("tests/answers/good").join(name), places, Secrets::Leave).unwrap();
+    let global_options = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };
+    let setup = Setup::load(&Path::new("tests/answers/good").join(name), global_options, Secrets::Leave).unwrap();
     let (platform, found) = setup.offline().unwrap();
     let files = setup.plan(&platform, &found, &Keys::placeholders()).unwrap().files(At::First);
     let table =

@@ -157,7 +157,7 @@ fn at_boot_a_promotion_that_crosses_the_peers_is_tried_again() {
 #[test]
 fn in_an_install_a_promotion_that_crosses_the_peers_is_tried_again() {
     let role = DrbdRole { resource: "r0".into(), minor: 0 };
-    let orders = role.orders(At::First, &ProbeOutputs::NOTHING).unwrap();
+    let orders = role.writes(At::First, &ProbeOutputs::NOTHING).unwrap();
     let promote = |later: &[(&str, &str)]| {
         let out = crossed(later).command(&orders[0].cmd.argv);
         (out.status.code(), String::from_utf8(out.stderr).unwrap())

@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use hapair::lab::mapping;
-use hapair::node::{At, Cmd, Lost, Pair, Transport};
+use hapair::node::{At, Cmd, Pair, Transport, TransportError};
 use hapair::plan::action::Act as _;
 use hapair::plan::action::file::{WRITE, write_whole};
 use hapair::plan::action::filesystem::Filesystem;
 use hapair::plan::action::ssh_trust::SshTrust;
-use hapair::plan::action::undoing::{Known, Undoing};
+use hapair::plan::action::undoing::{UndoContext, UndoFacts};
 use hapair::run::record::{self, Claim, Install};
 
 use crate::namespace;
@@ -50,13 +50,13 @@ impl Node {
 }
 
 /// A node whose connection breaks, and would take a long time to re-establish.
-struct Leaving {
+struct DisconnectingTransport {
     node: Arc<Node>,
     away: AtomicBool,
 }
 
-impl Transport for Leaving {
-    fn exec(&self, cmd: &Cmd) -> Result<hapair::node::Output, Lost> {
+impl Transport for DisconnectingTransport {
+    fn exec(&self, cmd: &Cmd) -> Result<hapair::node::Output, TransportError> {
         assert!(self.is_connected(), "nobody waits for it: {}", cmd.shown());
         self.node.exec(cmd)
     }
@@ -67,7 +67,7 @@ impl Transport for Leaving {
 }
 
 impl Transport for Node {
-    fn exec(&self, cmd: &Cmd) -> Result<hapair::node::Output, Lost> {
+    fn exec(&self, cmd: &Cmd) -> Result<hapair::node::Output, TransportError> {
         let out = self.run(cmd);
         Ok(hapair::node::Output { code: out.status.code().unwrap(), stdout: out.stdout, stderr: out.stderr })
     }
@@ -203,7 +203,7 @@ fn one_run_at_a_time_on_each_node() {
 #[test]
 fn the_end_of_a_run_does_not_wait_for_a_node_that_is_away() {
     let (mut pair, nodes) = pair();
-    let leaving = Arc::new(Leaving { node: nodes[0].clone(), away: AtomicBool::new(false) });
+    let leaving = Arc::new(DisconnectingTransport { node: nodes[0].clone(), away: AtomicBool::new(false) });
     pair.0[0].transport = leaving.clone();
     let (answers, install) = (mapping::tutorial(), Install::new(None).unwrap());
     let claim = Claim::new(&pair, &answers, &install, "desk".to_owned(), "process 1 on desk");
@@ -217,7 +217,7 @@ fn the_end_of_a_run_does_not_wait_for_a_node_that_is_away() {
 fn a_copy_of_the_state_folder_is_another_owner() {
     let (folder, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let install = Install::new(None).unwrap();
-    install.keep(folder.path()).unwrap();
+    install.save(folder.path()).unwrap();
     fs::copy(folder.path().join("install.json"), copy.path().join("install.json")).unwrap();
     let owner = |state: &Path| Install::load(state).unwrap().unwrap().owner(state);
     assert_eq!(owner(folder.path()), owner(&folder.path().join(".")), "the same folder");
@@ -277,7 +277,7 @@ fn a_dead_lock_is_taken_over_by_one() {
                     // Claim only the first node. With two nodes, each run might get one node, and then both would give
                     // up.
                     scope.spawn(move || {
-                        let cmd = claim.order("claim", At::First);
+                        let cmd = claim.lock_command("claim", At::First);
                         usize::from(claim.pair.at(At::First).exec(&cmd).unwrap().ok())
                     })
                 })
@@ -309,7 +309,7 @@ fn an_erasure_under_the_file_system_leaves_its_consent() {
 fn a_key_and_host_keys_that_were_there_before_stay() {
     let peer_key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvvCQYx5Ul9hRkfvqlzFE0pc7EbhRNQFbHUNTUPZ5Rs";
     let trust: SshTrust = serde_yaml::from_str("{nodes: [node1, node2], addresses: [10.0.0.1, 10.0.0.2]}").unwrap();
-    let known = Known { public_keys: [None, Some(format!("{peer_key} root@node2"))], ..Known::default() };
+    let known = UndoFacts { public_keys: [None, Some(format!("{peer_key} root@node2"))], ..UndoFacts::default() };
     for (before, keys, hosts) in [
         (Some("ssh-rsa AAAAadmin admin\n"), "", ""),
         (None, "", ""),
@@ -336,7 +336,7 @@ fn a_key_and_host_keys_that_were_there_before_stay() {
         let with = if keys.is_empty() { format!("{had}{peer_key} root@node2\n") } else { had.clone() };
         fs::write(&authorized, with).unwrap();
         fs::write(&known_hosts, format!("{others}node2,10.0.0.2 {peer_key}\n")).unwrap();
-        for command in trust.undo(At::First, &Undoing { begun: true, cluster_stays: false, known: &known }) {
+        for command in trust.undo(At::First, &UndoContext { begun: true, cluster_stays: false, known: &known }) {
             let here = |words: &[String]| {
                 let words: Vec<String> = words
                     .iter()

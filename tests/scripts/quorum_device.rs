@@ -8,7 +8,7 @@ use hapair::plan::template::Templates;
 use serde_json::json;
 
 /// Mock programs. Corosync started 20.5 seconds after the boot.
-const TOYS: &str = r#"
+const MOCKS: &str = r#"
 systemctl() { echo 20500000; }
 sleep() { now=$((now + $1)); [ $now -lt 999 ] || exit 1; echo "$now.70 1.00" >uptime; }
 quorumtool() { echo "Nodes:            $((now < peer ? 1 : 2))"; }
@@ -23,7 +23,7 @@ fn asks_at(now: u32, peer: u32) -> u32 {
     let wait = unit.split('\'').rev().nth(1).unwrap().replace("\\\n", " ").replace("$$", "$").replace("%%", "%");
     let wait = wait.replace("/proc/uptime", "uptime").replace("corosync-quorumtool", "quorumtool");
     let folder = tempfile::tempdir().unwrap();
-    let script = format!("now={now} peer={peer}{TOYS}{wait} && echo $now");
+    let script = format!("now={now} peer={peer}{MOCKS}{wait} && echo $now");
     let output = Command::new("sh").args(["-c", &script]).current_dir(&folder).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap().trim().parse().unwrap()

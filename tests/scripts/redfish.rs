@@ -64,7 +64,7 @@ impl Emulator {
     fn login(&self, changes: &[(&str, &str)]) -> String {
         let parameters = self.parameters(changes);
         let bmc = Bmc(&parameters);
-        match bmc.judge(&Local::new().exec(&bmc.read().unwrap()).unwrap(), "node2") {
+        match bmc.evaluate(&Local::new().exec(&bmc.read().unwrap()).unwrap(), "node2") {
             Login::Fails(what, _) => what,
             other => format!("{other:?}"),
         }

@@ -28,7 +28,7 @@ fn security_updates_are_pending_until_they_are_installed() {
         ("100", "2.36-9", "security-updates corosync libc6 |security-updates-stale yes"),
     ] {
         run(include_str!("../../templates/health/updates.tera"), update, libc);
-        let notes = run(include_str!("../../src/judge/status/notes.sh"), update, libc);
+        let notes = run(include_str!("../../src/diagnosis/status/notes.sh"), update, libc);
         assert_eq!(notes.lines().filter(|it| it.starts_with("security")).collect::<Vec<_>>().join("|"), expected);
     }
 }

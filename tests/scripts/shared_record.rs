@@ -10,9 +10,9 @@ use std::process::Output;
 use hapair::node::{At, Cmd};
 use hapair::plan::action::file::before::{self, NOT_MOUNTED};
 use hapair::plan::action::shared_file::SharedFile;
-use hapair::plan::action::undoing::{Known, Undoing};
+use hapair::plan::action::undoing::{UndoContext, UndoFacts};
 use hapair::plan::action::vm_config::VmConfig;
-use hapair::plan::action::{Act, Memory, ProbeOutputs, State};
+use hapair::plan::action::{Act, JournalFacts, ProbeOutputs, State};
 
 use crate::namespace;
 
@@ -70,21 +70,21 @@ impl Node {
     /// Runs an action as the engine does: query, write, query again. Returns the diff.
     fn install(&self, action: &dyn Act) -> Option<String> {
         let (first, second) = (self.outputs(action, At::First), self.outputs(action, At::Second));
-        let memory = Memory::default();
+        let memory = JournalFacts::default();
         let seen = ProbeOutputs { outputs: [&first, &second], memory: &memory };
-        let diff = match action.judge(At::First, &seen) {
+        let diff = match action.evaluate(At::First, &seen) {
             State::Satisfied => return None,
             State::Drift(change) => change.diff,
             other => panic!("{other:?}"),
         };
-        for order in action.orders(At::First, &seen).unwrap() {
+        for order in action.writes(At::First, &seen).unwrap() {
             assert_eq!(order.at, At::First);
             let out = self.run(&order.cmd);
             assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
         }
         let (first, second) = (self.outputs(action, At::First), self.outputs(action, At::Second));
         assert_eq!(
-            action.judge(At::First, &ProbeOutputs { outputs: [&first, &second], memory: &memory }),
+            action.evaluate(At::First, &ProbeOutputs { outputs: [&first, &second], memory: &memory }),
             State::Satisfied
         );
         Some(diff.unwrap_or_default())
@@ -92,8 +92,8 @@ impl Node {
 
     /// Undoes an action as `undo` does. Returns whether there was anything to undo.
     fn undo(&self, action: &dyn Act) -> bool {
-        let known = Known::default();
-        let undoing = Undoing { begun: true, cluster_stays: false, known: &known };
+        let known = UndoFacts::default();
+        let undoing = UndoContext { begun: true, cluster_stays: false, known: &known };
         let [command] = action.undo(At::First, &undoing).try_into().unwrap();
         let there = || !self.run(&Cmd::write(command.unless.clone())).status.success();
         let todo = there();
@@ -174,7 +174,7 @@ fn without_the_mount_nothing_is_written_and_nothing_put_back() {
     let mut node = Node::new();
     let shared = node.shared("one\n");
     let order =
-        &shared.orders(At::First, &ProbeOutputs { outputs: [&[], &[]], memory: &Memory::default() }).unwrap()[0];
+        &shared.writes(At::First, &ProbeOutputs { outputs: [&[], &[]], memory: &JournalFacts::default() }).unwrap()[0];
     node.mounted = false;
     fs::remove_dir(node.folder.path().join("mnt/vm01")).unwrap();
     let out = node.run(&order.cmd);
@@ -190,7 +190,7 @@ fn without_the_mount_nothing_is_written_and_nothing_put_back() {
     assert_eq!(node.changed(), Some(NOT_MOUNTED));
     assert!(!node.undo(&shared), "left, and told by its exit code");
     // The mount disappears between the query and the write command.
-    let command = before::put_back_shared(node.path().to_str().unwrap(), &node.mount());
+    let command = before::restore_shared_original(node.path().to_str().unwrap(), &node.mount());
     let out = node.run(&Cmd::write(command.run));
     assert!(String::from_utf8_lossy(&out.stderr).contains("is not mounted"), "{out:?}");
     assert_eq!((node.text(), node.kept("backup")), ("one\n".to_owned(), vec!["theirs\n".to_owned()]));
@@ -235,7 +235,7 @@ fn cut_off_at_any_line_that_changes_something_it_goes_on_and_is_put_back() {
             }
             let shared = node.shared("one\n");
             let order = &shared
-                .orders(At::First, &ProbeOutputs { outputs: [&[], &[]], memory: &Memory::default() })
+                .writes(At::First, &ProbeOutputs { outputs: [&[], &[]], memory: &JournalFacts::default() })
                 .unwrap()[0];
             assert_eq!(node.run(&cut(&order.cmd, at)).status.code(), Some(99), "{at}");
             let text = fs::read_to_string(node.path()).ok();
@@ -251,7 +251,7 @@ fn cut_off_at_any_line_that_changes_something_it_goes_on_and_is_put_back() {
         fs::write(node.path(), "theirs\n").unwrap();
         let shared = node.shared("one\n");
         node.install(&shared).unwrap();
-        let command = before::put_back_shared(node.path().to_str().unwrap(), &node.mount());
+        let command = before::restore_shared_original(node.path().to_str().unwrap(), &node.mount());
         assert_eq!(node.run(&cut(&Cmd::write(command.run), at)).status.code(), Some(99), "{at}");
         node.undo(&shared);
         assert_eq!(node.text(), "theirs\n", "{at}");

@@ -244,13 +244,13 @@ fn migrate(boot: Boot, name: &str) -> Result<Reply> {
     let prepared = start(target, memory).unwrap_or_else(error);
     let is_aborted =
         |world: &mut World| prepared.code != 0 || !world.on(node).guests.get(name).is_some_and(|it| it.is_migrating);
-    let is_cut_off = |world: &mut World| world.is_cut[0] || !target.lasts(world);
+    let is_cut_off = |world: &mut World| world.is_cut[0] || !target.is_current(world);
     // TCP gives up long after the agent should have.
     let is_through =
         boot.wait(seconds, is_aborted).and_then(|_| boot.wait(900, |world| is_aborted(world) || !is_cut_off(world)))?;
     world::change(|world| {
         let has_target = prepared.code == 0 && !is_cut_off(world) && world.on(peer).guests.contains_key(name);
-        if boot.lasts(world) && is_through && !is_aborted(world) && has_target {
+        if boot.is_current(world) && is_through && !is_aborted(world) && has_target {
             world.on(peer).guests.get_mut(name).unwrap().memory = world.on(node).guests[name].memory.clone();
             guest::end(world, node, name, "has moved");
             return Ok(Reply::OK);

@@ -193,26 +193,26 @@ pub(crate) struct Boot {
 }
 
 impl Boot {
-    pub(crate) fn lasts(self, world: &World) -> bool {
+    pub(crate) fn is_current(self, world: &World) -> bool {
         world.system(self.node).is_some_and(|system| system.boot == self)
     }
 
     pub(crate) fn change<T>(self, work: impl FnOnce(&mut World) -> Result<T>) -> Result<T> {
-        world::change(|world| if self.lasts(world) { work(world) } else { Err(PoweredOff.into()) })
+        world::change(|world| if self.is_current(world) { work(world) } else { Err(PoweredOff.into()) })
     }
 
     /// Accesses the world without triggering any reactions.
     pub(crate) fn query<T>(self, work: impl FnOnce(&mut World) -> T) -> Result<T> {
         let mut world = world::lock();
-        if self.lasts(&world) { Ok(work(&mut world)) } else { Err(PoweredOff.into()) }
+        if self.is_current(&world) { Ok(work(&mut world)) } else { Err(PoweredOff.into()) }
     }
 
     /// Returns whether the condition has come true within these seconds.
     pub(crate) fn wait(self, seconds: u64, mut is_ready: impl FnMut(&mut World) -> bool) -> Result<bool> {
         let (limit, mut result) = (self.query(|world| (world.now() / SECOND).saturating_add(seconds))?, false);
         world::wait(|world| {
-            result = self.lasts(world) && is_ready(world);
-            result || !self.lasts(world) || world.now() / SECOND >= limit
+            result = self.is_current(world) && is_ready(world);
+            result || !self.is_current(world) || world.now() / SECOND >= limit
         });
         self.query(|_| result)
     }

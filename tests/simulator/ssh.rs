@@ -27,7 +27,7 @@ const SESSION_OPENED: u32 = 0x8000_0006;
 /// ssh's exit code for its own errors.
 const FAILED: u8 = 255;
 /// A limit on the kills; no hapair command sends this many write commands.
-const MOST_KILLS: usize = 300;
+const MAX_KILLS: usize = 300;
 
 pub(crate) fn login_address(node: usize) -> String {
     format!("198.18.77.{}", node + 1)
@@ -69,7 +69,7 @@ impl Connection {
     }
 
     fn lasts(self, world: &World) -> bool {
-        self.to.lasts(world) && (self.from == Some(self.to) || self.link.is_none_or(|link| !world.is_cut[link]))
+        self.to.is_current(world) && (self.from == Some(self.to) || self.link.is_none_or(|link| !world.is_cut[link]))
     }
 
     /// The command's exit code, unless the connection has broken.
@@ -241,7 +241,7 @@ impl Killer {
         }
         (killer.victim, killer.previous) = (Some(pid), Default::default());
         killer.kills += 1;
-        ensure!(killer.kills < MOST_KILLS, "hapair gets no further between two kills");
+        ensure!(killer.kills < MAX_KILLS, "hapair gets no further between two kills");
         killer.held_back[node].clone_from(&order);
         world.trace(
             node,

@@ -12,20 +12,20 @@ use crate::observe::until;
 /// For each root-cause problem, the first advised command that changes something, and where to run it.
 fn commands(status: &Value) -> Vec<(String, String)> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let causes = status["troubles"].as_array().into_iter().flatten().filter(|trouble| trouble["because"].is_null());
+    let causes = status["troubles"].as_array().into_iter().flatten().filter(|problem| problem["because"].is_null());
     causes
-        .filter_map(|trouble| {
-            trouble["mend"].as_array()?.iter().find(|mend| !text(&mend["risk"]).contains("read-only"))
+        .filter_map(|problem| {
+            problem["mend"].as_array()?.iter().find(|remedy| !text(&remedy["risk"]).contains("read-only"))
         })
-        .map(|mend| (text(&mend["on"]), text(&mend["command"])))
+        .map(|remedy| (text(&remedy["on"]), text(&remedy["command"])))
         .collect()
 }
 
 /// Fails unless `status` advises this command of hapair.
 pub(crate) fn expect(lab: &Lab, command: &str) -> Result<()> {
-    let troubles = lab.status()?["troubles"].take();
-    if !troubles.to_string().contains(&format!("hapair {command}")) {
-        bail!("rule 4: status does not advise `hapair {command}`: {troubles:#}");
+    let problems = lab.status()?["troubles"].take();
+    if !problems.to_string().contains(&format!("hapair {command}")) {
+        bail!("rule 4: status does not advise `hapair {command}`: {problems:#}");
     }
     Ok(())
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use hapair::judge::status::trouble::{Kind, Property};
+use hapair::diagnosis::status::problem::{Kind, Property};
 use hapair::node::At;
 use serde_json::Value;
 
@@ -18,7 +18,7 @@ use crate::server::Server;
 const CHECK_NOW: &str = "while [ -L /run/systemd/units/invocation:hapair-alerts.service ]; do sleep 1; done
     systemctl start hapair-alerts.service";
 /// How often `status` is asked whether a problem without an alert is still there.
-const LOOK_AGAIN: Duration = Duration::from_secs(45);
+const RECHECK_INTERVAL: Duration = Duration::from_secs(45);
 
 /// The name, node and resource of each problem that passes `test`. A failed disk counts once, however many mirrors are
 /// on it.
@@ -32,7 +32,7 @@ fn problems(list: &Value, test: fn(&Value) -> bool) -> BTreeSet<String> {
 
 /// The alerts that the administrator has received.
 #[derive(Debug, Default)]
-struct Told {
+struct ReceivedAlerts {
     /// The problems that were reported and are not resolved yet.
     open: BTreeSet<String>,
     /// The problems of the alerts since the last event.
@@ -41,7 +41,7 @@ struct Told {
     repeated: Vec<String>,
 }
 
-impl Told {
+impl ReceivedAlerts {
     fn read(&mut self, message: &Value) {
         let resolved = problems(&message["resolved"], |_| true);
         self.open.retain(|problem| message["healthy"] != true && !resolved.contains(problem));
@@ -86,12 +86,12 @@ pub(crate) struct Inbox {
     server: Server,
     /// How much of the receiver's file has been read.
     position: usize,
-    told: Told,
+    told: ReceivedAlerts,
 }
 
 impl Inbox {
     pub(crate) fn open() -> Result<Self> {
-        Ok(Self { server: Server::start("alerts")?, position: 0, told: Told::default() })
+        Ok(Self { server: Server::start("alerts")?, position: 0, told: ReceivedAlerts::default() })
     }
 
     pub(crate) fn close(self) -> Result<()> {
@@ -144,7 +144,7 @@ impl Inbox {
             self.receive()?;
             // Check against the soak's own list of faults, in case `status` misses the fault too.
             ensure!(!needs_alert || !self.told.new.is_empty(), "rule 5: the fault has made no alert");
-            if looked.elapsed() > LOOK_AGAIN {
+            if looked.elapsed() > RECHECK_INTERVAL {
                 (status, looked) = (lab.status()?, Instant::now());
             }
             if is_drained || faults.loaded { Ok(()) } else { self.told.check_nothing_missing(&status) }
@@ -193,7 +193,7 @@ fn a_missing_and_a_repeated_alert_are_noticed() {
     let (link, standby) = (json!({"name": "link-down"}), json!({"name": "node-standby", "node": "node2"}));
     let consequence = json!({"name": "vm-no-failover", "resource": "vm01", "because": "node-standby"});
     let both = json!({"troubles": [link, standby, consequence]});
-    let mut told = Told::default();
+    let mut told = ReceivedAlerts::default();
     told.read(&json!({"new": [link]}));
     assert!(told.check_nothing_missing(&both).unwrap_err().to_string().contains("node-standby node2 -"));
     told.read(&json!({"new": [standby]}));

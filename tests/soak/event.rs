@@ -11,7 +11,7 @@ use crate::scenario::{Restarts, Scenario};
 use crate::witness::is_only_way_of_fencing;
 
 /// How many faults may be open at once.
-const MOST_OPEN: usize = 3;
+const MAX_OPEN_FAULTS: usize = 3;
 /// The weight of a repair. With a lower weight, the guest would be off for most of a run, when no rule can be broken.
 const REPAIR: u64 = 24;
 const SECOND_ADMIN: &str = "second-admin";
@@ -48,14 +48,14 @@ pub(crate) enum Work {
 
 /// The fault that interrupts a [`Work`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Strike {
+pub(crate) enum Interruption {
     PowerCut(At),
     Cut,
 }
 
-impl Strike {
+impl Interruption {
     pub(crate) fn event(self) -> Event {
-        if let Strike::PowerCut(at) = self { Event::PowerCut(at) } else { Event::Cut(Link::Cluster) }
+        if let Interruption::PowerCut(at) = self { Event::PowerCut(at) } else { Event::Cut(Link::Cluster) }
     }
 }
 
@@ -113,7 +113,7 @@ pub(crate) enum Event {
     Scenario(Scenario, Run),
     FillRoot(At),
     FreeRoot(At),
-    During(Work, Strike),
+    During(Work, Interruption),
 }
 
 impl Event {
@@ -205,9 +205,9 @@ fn table() -> Vec<(Event, String, u64)> {
         rows.push((Event::FreeRoot(at), format!("free-root:{}", at.index() + 1), REPAIR));
     }
     let strikes = [
-        (Strike::PowerCut(At::First), "power-cut:1"),
-        (Strike::PowerCut(At::Second), "power-cut:2"),
-        (Strike::Cut, "cut:cluster"),
+        (Interruption::PowerCut(At::First), "power-cut:1"),
+        (Interruption::PowerCut(At::Second), "power-cut:2"),
+        (Interruption::Cut, "cut:cluster"),
     ];
     let works = [
         (Work::Move, "move"),
@@ -342,7 +342,7 @@ impl Faults {
     fn allow(&self, event: Event, Setup { per_vm, witness, office }: Setup) -> bool {
         let on = |at: At| !self.has(Fault::Off(at));
         let member = |at: At| on(at) && !self.has(Fault::Stopped(at));
-        let can_open = |fault: Fault| self.open.len() < MOST_OPEN && !self.has(fault);
+        let can_open = |fault: Fault| self.open.len() < MAX_OPEN_FAULTS && !self.has(fault);
         let only_of = |at: At| self.only(&[Fault::Off(at), Fault::Disk(at)]);
         let evacuates = matches!(event, Event::Move | Event::Standby(_) | Event::Poweroff(_) | Event::Reboot(_));
         // A node with a full disk may have to receive or give up VMs, but is never rebooted.
@@ -470,7 +470,7 @@ fn every_seed_keeps_a_good_copy_ends_repaired_and_can_be_replayed() {
         for event in &events {
             assert!(!faults.interrupted || Some(*event) == faults.next_repair(), "{}", line(&events));
             faults.apply(*event);
-            assert!(faults.open.len() <= MOST_OPEN, "{}", line(&events));
+            assert!(faults.open.len() <= MAX_OPEN_FAULTS, "{}", line(&events));
             assert!(!At::BOTH.into_iter().all(|at| faults.has(Fault::Disk(at))), "{}", line(&events));
             drawn.insert(event.to_string());
         }

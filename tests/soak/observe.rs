@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 use hapair::node::At;
-use hapair::pair::drbd::VOLUMES;
+use hapair::pair::drbd::VOLUME_MINOR_STEP;
 
 use crate::event::{Fault, Faults, Link};
 use crate::lab::{self, Lab, NODES, Vm};
@@ -75,7 +75,7 @@ impl NodeState {
         let value = |key: &str| text.lines().find_map(|line| line.strip_prefix(key)).map(|rest| rest.trim().to_owned());
         let minor = value(&format!("minor {} ", vm.name)).map_or(Ok(0), |minor| minor.parse())?;
         let volumes = text.lines().filter_map(|line| line.strip_prefix("drbd ")?.split_once(' '));
-        let own = volumes.filter(|(number, _)| number.parse().is_ok_and(|it: u32| it % VOLUMES == minor));
+        let own = volumes.filter(|(number, _)| number.parse().is_ok_and(|it: u32| it % VOLUME_MINOR_STEP == minor));
         let worst = own.map(|(_, line)| line).min_by_key(|line| line.matches("UpToDate").count());
         let uuid = value(&format!("qemu {} ", vm.name));
         let mut state = Self {

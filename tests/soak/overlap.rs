@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use hapair::node::At;
 
-use crate::event::{Faults, Strike, Work};
+use crate::event::{Faults, Interruption, Work};
 use crate::inject::{self, inject};
 use crate::lab::{CLUSTER, Lab, NODES, Vm};
 use crate::maintenance;
@@ -33,7 +33,7 @@ impl Interrupted {
     /// Starts the work on the guest `subject`, and injects the fault. `faults` already includes that fault.
     pub(crate) fn begin(
         lab: &Lab,
-        (work, strike): (Work, Strike),
+        (work, strike): (Work, Interruption),
         before: &mut [Snapshot],
         subject: usize,
         faults: &Faults,

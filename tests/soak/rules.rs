@@ -5,7 +5,7 @@ use anyhow::{Result, ensure};
 use hapair::node::At;
 use serde_json::Value;
 
-use crate::event::{Event, Fault, Faults, Link, Strike, Work};
+use crate::event::{Event, Fault, Faults, Interruption, Link, Work};
 use crate::guest::GuestState;
 use crate::lab::{NODES, Vm};
 use crate::observe::PairState;
@@ -24,19 +24,19 @@ pub(crate) struct Snapshot {
 
 impl Snapshot {
     /// The guest's entry in `status`.
-    fn said(&self) -> &Value {
+    fn status_entry(&self) -> &Value {
         let mut vms = self.status["vms"].as_array().into_iter().flatten();
         vms.find(|vm| vm["name"] == self.vm.name).unwrap_or(&Value::Null)
     }
 
     /// The problems in `status` that don't follow from another one.
     pub(crate) fn causes(&self) -> Vec<&str> {
-        let troubles = self.status["troubles"].as_array().into_iter().flatten();
-        troubles.filter(|it| it["because"].is_null()).filter_map(|it| it["name"].as_str()).collect()
+        let problems = self.status["troubles"].as_array().into_iter().flatten();
+        problems.filter(|it| it["because"].is_null()).filter_map(|it| it["name"].as_str()).collect()
     }
 
     pub(crate) fn says_can_move(&self) -> bool {
-        let vm = self.said();
+        let vm = self.status_entry();
         vm["node"].is_string() && vm["bound"].is_null()
     }
 
@@ -53,10 +53,10 @@ impl Snapshot {
         }
         let cut = [Link::Cluster, Link::Second].into_iter().any(|link| self.faults.has(Fault::Cut(link)));
         let full = At::BOTH.into_iter().any(|at| self.faults.has(Fault::FullRoot(at)));
-        let works = self.guest.is_some() || self.said()["to_stop"] == true;
+        let works = self.guest.is_some() || self.status_entry()["to_stop"] == true;
         let sound = self.pair.redundant() && works && !cut && !full && !self.faults.has(Fault::Witness);
         ensure!(sound || self.status["healthy"] != true, "rule 3: status says healthy");
-        let (said, host) = (self.said()["node"].as_str(), self.pair.host().map(|at| NODES[at]));
+        let (said, host) = (self.status_entry()["node"].as_str(), self.pair.host().map(|at| NODES[at]));
         ensure!(said == host, "rule 3: status has the guest on {said:?}, but it is on {host:?}");
         let is_named =
             self.status["outage"]["off"].as_array().is_some_and(|off| off.iter().any(|vm| vm == self.vm.name));
@@ -172,8 +172,8 @@ impl Checker {
 }
 
 /// `before` shows the guest on the node that the drain has moved it to. The earlier `status` is out of date.
-fn check_interrupted_update(before: &Snapshot, strike: Strike, after: &Snapshot) -> Result<()> {
-    let (Some(host), Some(guest), Strike::PowerCut(lost)) = (before.pair.host(), &before.guest, strike) else {
+fn check_interrupted_update(before: &Snapshot, strike: Interruption, after: &Snapshot) -> Result<()> {
+    let (Some(host), Some(guest), Interruption::PowerCut(lost)) = (before.pair.host(), &before.guest, strike) else {
         return Ok(());
     };
     // The other node is in standby, so no failover happens.

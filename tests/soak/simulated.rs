@@ -21,13 +21,14 @@ const VMS: [&str; 4] = [
 /// Operation scripts whose write commands never run on this pair: one is for Xen, and the others check conditions that
 /// are already met here.
 const NOT_NEEDED: [&str; 4] = ["allow_migrate.sh", "kernel.sh", "may_go_down.sh", "pin_names.sh"];
-/// A node runs these scripts locally in the cases `ups-*`. [`ORDERS`] records only what goes over SSH.
+/// A node runs these scripts locally in the cases `ups-*`. [`SENT_COMMANDS`] records only what goes over SSH.
 const RUN_LOCALLY: [&str; 2] = ["ups_hold.sh", "ups_leave.sh"];
 const CASE: &str = "case::the_log_is_as_expected";
 const HISTORY: &str = "no_event_breaks_a_rule";
 
 /// The file to which the simulator appends each command that hapair sends to a node during a case.
-static ORDERS: LazyLock<NamedTempFile> = LazyLock::new(|| NamedTempFile::new_in(env!("CARGO_TARGET_TMPDIR")).unwrap());
+static SENT_COMMANDS: LazyLock<NamedTempFile> =
+    LazyLock::new(|| NamedTempFile::new_in(env!("CARGO_TARGET_TMPDIR")).unwrap());
 
 /// One test beside one pair. `GUESTS` and `WITNESS` among the variables choose the pair.
 struct Job {
@@ -70,7 +71,7 @@ impl Job {
         let (mut command, began) = (simulator::command(answers.path()), Instant::now());
         command.arg(std::env::current_exe()?).args(["--ignored", "--nocapture", "--exact", self.test]);
         command.envs([("LAYOUT", "drbd-per-vm"), ("GUESTS", "1"), ("WITNESS", ""), ("KILL", "")]).envs(&self.variables);
-        command.envs((self.test == CASE).then(|| ("ORDERS", ORDERS.path())));
+        command.envs((self.test == CASE).then(|| ("ORDERS", SENT_COMMANDS.path())));
         let output = command.envs(self.fault.map(|[script, _]| ("PUT_BACK", script))).output()?;
         let said = String::from_utf8_lossy(&output.stderr);
         let result = said.lines().rfind(|line| self.fault.is_none_or(|[_, complaint]| line.contains(complaint)));
@@ -129,8 +130,8 @@ fn case_job((name, text): (&String, &String), more: &str) -> Job {
 #[test]
 fn each_case_has_its_log_and_each_operation_a_case() -> Result<()> {
     run_all(&cases()?.iter().map(|case| case_job(case, "")).collect::<Vec<_>>())?;
-    let (orders, mut unused) = (std::fs::read_to_string(&*ORDERS)?, Vec::new());
-    ORDERS.as_file().set_len(0)?;
+    let (orders, mut unused) = (std::fs::read_to_string(&*SENT_COMMANDS)?, Vec::new());
+    SENT_COMMANDS.as_file().set_len(0)?;
     if given("NAME").is_some() {
         return Ok(());
     }

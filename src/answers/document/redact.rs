@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Document, places, splice};
+use super::{Document, splice, value_ranges};
 use crate::answers::settings::Setting;
 use crate::answers::{MASK, Secret};
 
@@ -47,7 +47,7 @@ impl Document {
     fn hide(&self, is_meant: impl Fn(&Setting) -> bool) -> String {
         let (settings, chars) = (self.settings(), self.text.chars().collect::<Vec<_>>());
         let (mut is_value, mut words) = (vec![false; chars.len()], Vec::new());
-        for (key, range) in places(&self.text, settings.iter()) {
+        for (key, range) in value_ranges(&self.text, settings.iter()) {
             is_value.get_mut(range.clone()).unwrap_or_default().fill(true);
             let hidden = settings.get(key).filter(|it| (it.is_secret || it.query().is_some()) && is_meant(it));
             words.extend(hidden.map(|it| (range, format!("'{}'", it.shown().replace('\'', "''")))));

@@ -2,15 +2,15 @@
 
 use crate::answers::Secret;
 use crate::answers::load::read::{Reader, Section};
-use crate::answers::load::value::{all, quote};
+use crate::answers::load::value::{is_alphanumeric_or, quote};
 use crate::answers::tree::Value;
 
 /// Parameters of a fencing device that hapair sets itself: each device fences one node, and one device has a delay.
-const OURS: [&str; 2] = ["pcmk_host_list", "pcmk_delay_base"];
+const RESERVED_PARAMETERS: [&str; 2] = ["pcmk_host_list", "pcmk_delay_base"];
 
 /// Whether a fence agent's parameter is known not to be a secret; any parameter not listed here may be a secret. The
 /// list contains the options that fence agents share (`fencing.py` of the package fence-agents).
-pub(crate) fn no_secret(parameter: &str) -> bool {
+pub(crate) fn is_public_parameter(parameter: &str) -> bool {
     const NAMES: [&str; 36] = [
         "auth",
         "cipher",
@@ -55,7 +55,7 @@ pub(crate) fn no_secret(parameter: &str) -> bool {
 /// The timeout parameters that a fence agent needs when Pacemaker runs it. Without them the agent has no timeouts, and
 /// waits forever for a machine that it has powered off to come back on. The fencing then fails although the node is
 /// off, and the other node stops too.
-pub(crate) fn limits(agent: &str) -> &'static [(&'static str, &'static str)] {
+pub(crate) fn timeout_parameters(agent: &str) -> &'static [(&'static str, &'static str)] {
     /// Agents that don't use the library with these parameters (`fencing.py`).
     const OTHERS: [&str; 4] = ["fence_kdump", "fence_sanlock", "fence_virt", "fence_xvm"];
     if OTHERS.contains(&agent) {
@@ -86,11 +86,11 @@ impl Reader<'_> {
                 continue;
             }
             let path = node.path_of(&entry.key);
-            if !all(&entry.key, "_-") {
+            if !is_alphanumeric_or(&entry.key, "_-") {
                 let message = format!("{} is not a valid parameter name", quote(&entry.key));
                 self.problem(entry.at, node.path.as_str(), message);
             }
-            if OURS.contains(&entry.key.as_str()) {
+            if RESERVED_PARAMETERS.contains(&entry.key.as_str()) {
                 self.problem(entry.at, path.as_str(), "is set by hapair for each device; delete it");
             }
             if entry.key == "ssl_fingerprint"

@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::answers::Secret;
-use crate::answers::load::read::{Got, Reader, Section};
+use crate::answers::load::read::{Located, Reader, Section};
 use crate::answers::load::{net, value};
 use crate::answers::written::File;
 
@@ -45,13 +45,13 @@ impl Bmc {
 impl Reader<'_> {
     pub(super) fn bmc(&mut self, node: &Section<'_>, others: &mut Vec<String>) -> Option<Bmc> {
         self.known_only(node, &["address", "user", "password", "privilege"]);
-        let address = self.needed(node, "address", net::host);
+        let address = self.read_required(node, "address", net::host);
         // Validate the address even while other keys are missing, so that the wizard can report a problem immediately.
         if let Some(address) = &address {
             self.bmc_address(address, others);
             others.push(address.value.clone());
         }
-        let user = self.needed(node, "user", value::bmc_user);
+        let user = self.read_required(node, "user", value::bmc_user);
         let password = self.required(node, "password");
         let password = password.and_then(|entry| self.secret(entry, &node.path_of("password")));
         let privilege = self.take(node, "privilege", value::privilege);
@@ -60,7 +60,7 @@ impl Reader<'_> {
 
     /// Checks that a BMC has an address of its own. With the node's address, the node would be asked to power itself
     /// off.
-    fn bmc_address(&mut self, got: &Got<String>, others: &[String]) {
+    fn bmc_address(&mut self, got: &Located<String>, others: &[String]) {
         if others.iter().any(|other| other.eq_ignore_ascii_case(&got.value)) {
             self.refuse(got, "is also the address of the other node's BMC; each node has its own");
         }

@@ -9,7 +9,7 @@ use crate::answers::load::value::{self, quote};
 use crate::answers::tree::Entry;
 
 /// The method that each key belongs to; the blocks of the nodes belong to `ipmi` and `agent`.
-pub(in crate::answers) const BELONGS: &[(&str, &str)] =
+pub(in crate::answers) const METHOD_OF_KEY: &[(&str, &str)] =
     &[("devices", "sbd"), ("watchdog", "sbd"), ("agent", "agent"), ("levels", "levels")];
 
 /// Where a method is used.
@@ -109,7 +109,7 @@ impl Reader<'_> {
             }
             "watchdog" => Some(FencingMethod::Watchdog { watchdog: self.take(section, "watchdog", value::device)? }),
             "agent" => {
-                let name = self.needed(section, "agent", value::agent).map(|got| got.value);
+                let name = self.read_required(section, "agent", value::agent).map(|got| got.value);
                 let [a, b] = self.blocks(section).map(|node| node.map(|node| self.parameters(&node)));
                 let nodes = Box::new([a??, b??]);
                 if same_plug(&nodes) {
@@ -130,7 +130,7 @@ impl Reader<'_> {
         let fixed = fields::children("fencing").map(|(key, _)| key).filter(|key| *key != "<node>");
         let mut known: Vec<&str> = fixed.filter(|key| top || *key != "accept_unsafe").collect();
         for entry in section.entries {
-            let owner = BELONGS.iter().find(|(key, _)| *key == entry.key).map(|(_, owner)| *owner);
+            let owner = METHOD_OF_KEY.iter().find(|(key, _)| *key == entry.key).map(|(_, owner)| *owner);
             let message = match (owner, method) {
                 (Some(owner), Some(method)) if owner != method && method != entry.key => {
                     format!(

@@ -8,7 +8,7 @@ pub struct Field {
     /// The key's path, such as `nodes[].ssh`.
     pub path: &'static str,
     pub kind: Kind,
-    pub need: Need,
+    pub need: Requirement,
     /// The value must not be shown.
     pub secret: bool,
     /// The key's description for the user.
@@ -17,7 +17,7 @@ pub struct Field {
 
 /// Whether a key must be given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Need {
+pub enum Requirement {
     Required,
     /// Required under this condition.
     When(&'static str),
@@ -52,14 +52,14 @@ impl Kind {
     }
 }
 
-pub(crate) const fn field(path: &'static str, kind: Kind, need: Need, doc: &'static str) -> Field {
+pub(crate) const fn field(path: &'static str, kind: Kind, need: Requirement, doc: &'static str) -> Field {
     Field { path, kind, need, secret: false, doc }
 }
 
-pub(crate) const fn text(path: &'static str, form: &'static Form, need: Need, doc: &'static str) -> Field {
+pub(crate) const fn text(path: &'static str, form: &'static Form, need: Requirement, doc: &'static str) -> Field {
     field(path, Kind::Text(form), need, doc)
 }
 
-pub(crate) const fn secret(path: &'static str, need: Need, doc: &'static str) -> Field {
+pub(crate) const fn secret(path: &'static str, need: Requirement, doc: &'static str) -> Field {
     Field { path, kind: Kind::Text(&form::SECRET), need, secret: true, doc }
 }

@@ -1,6 +1,6 @@
 //! The keys of a VM.
 
-use super::Need::{Default, Optional, Required, When};
+use super::Requirement::{Default, Optional, Required, When};
 use super::field::{Field, Kind, field, text};
 use crate::answers::load::form;
 

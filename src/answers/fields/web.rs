@@ -1,6 +1,6 @@
 //! The keys of the section `web` of the answers file.
 
-use super::Need::{Default, Optional, When};
+use super::Requirement::{Default, Optional, When};
 use super::field::{Field, Kind, field, text};
 use crate::answers::load::form;
 

@@ -114,7 +114,7 @@ impl Reader<'_> {
         }
         for (path, message) in witness::conflicts(&answers, file.has("witness")) {
             let key = edit::at(root, &path).filter(|_| path != "witness");
-            let missing = message == witness::NEEDED;
+            let missing = message == witness::WITNESS_REQUIRED;
             self.problem(key.map_or_else(|| file.place("witness"), |value| value.at), path, message);
             if let Some(problem) = self.problems.last_mut() {
                 problem.missing = missing;

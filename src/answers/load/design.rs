@@ -79,7 +79,8 @@ mod tests {
         );
         let files = [("web.cfg", "memory = 256"), ("web.xml", "<domain type='kvm'/>")];
         let files = files.map(|(name, text)| (name.to_owned(), Secret::new(text))).into();
-        load::named(&text, Path::new("answers.yaml"), Secrets::Leave, &files, false, installed).map(|it| it.answers)
+        load::with_references(&text, Path::new("answers.yaml"), Secrets::Leave, &files, false, installed)
+            .map(|it| it.answers)
     }
 
     #[test]

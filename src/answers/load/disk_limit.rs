@@ -21,7 +21,7 @@ pub(in crate::answers) fn iops(text: &str) -> Result<Option<u64>, String> {
     }
 }
 
-pub(in crate::answers) fn kept(text: &str) -> Result<usize, String> {
+pub(in crate::answers) fn snapshot_count(text: &str) -> Result<usize, String> {
     let count = value::decimal(text, 1, 100).map(usize::from);
     count.ok_or_else(|| format!("{} is not a number of snapshots; write one from 1 to 100", value::quote(text)))
 }

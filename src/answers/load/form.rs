@@ -136,6 +136,6 @@ forms! {
     INSTANCE_ID: "an id", Pattern("^[A-Za-z0-9._-]{1,64}$"), value::instance_id;
     DISK_RATE: "`none` or bytes per second", Any, disk_limit::rate;
     DISK_IOPS: "`none` or requests per second", Score("none"), disk_limit::iops;
-    SNAPSHOTS: "a number of snapshots", Integer(1, 100), disk_limit::kept;
+    SNAPSHOTS: "a number of snapshots", Integer(1, 100), disk_limit::snapshot_count;
     CONFIG: "file:PATH", Pattern("^file:/.+$"), value::config;
 }

@@ -4,8 +4,8 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 
 use ipnet::Ipv4Net;
 
-use super::value::{all, decimal, quote};
-use crate::answers::Reach;
+use super::value::{decimal, is_alphanumeric_or, quote};
+use crate::answers::Connection;
 
 /// The host in text copied from a browser or a command line: 10.9.0.1 in `https://10.9.0.1:8443/login`.
 fn host_within(text: &str) -> Option<&str> {
@@ -13,8 +13,11 @@ fn host_within(text: &str) -> Option<&str> {
     let place = rest.split(['/', '?', '#']).next()?;
     let place = place.rsplit_once('@').map_or(place, |(_, place)| place);
     let host = place.rsplit_once(':').map_or(place, |(host, _)| host);
-    let right =
-        !host.is_empty() && host != text && !host.contains(':') && all(host, ".-") && !host.starts_with(['-', '.']);
+    let right = !host.is_empty()
+        && host != text
+        && !host.contains(':')
+        && is_alphanumeric_or(host, ".-")
+        && !host.starts_with(['-', '.']);
     right.then_some(host)
 }
 
@@ -43,7 +46,12 @@ pub(crate) fn host_label(text: &str) -> Result<String, String> {
     if text == "localhost" {
         return Err("`localhost` is the name of every machine; give the node its own name".to_owned());
     }
-    if text.is_empty() || text.len() > 63 || !all(text, "-") || text.starts_with('-') || text.ends_with('-') {
+    if text.is_empty()
+        || text.len() > 63
+        || !is_alphanumeric_or(text, "-")
+        || text.starts_with('-')
+        || text.ends_with('-')
+    {
         return Err(format!(
             "{shown} is not a valid host name; use 1 to 63 characters from a-z, 0-9 and `-`, with no \
              `-` at either end"
@@ -64,9 +72,9 @@ fn login_within(text: &str) -> Option<String> {
     (login != text && reach(&login).is_ok()).then_some(login)
 }
 
-pub(crate) fn reach(text: &str) -> Result<Reach, String> {
+pub(crate) fn reach(text: &str) -> Result<Connection, String> {
     if text.eq_ignore_ascii_case("local") {
-        return Ok(Reach::Local);
+        return Ok(Connection::Local);
     }
     let shown = quote(text);
     if text.contains([' ', '/'])
@@ -77,7 +85,7 @@ pub(crate) fn reach(text: &str) -> Result<Reach, String> {
     let Some((user, rest)) = text.split_once('@') else {
         return Err(format!(
             "{shown} has no user; write `root@{}`, or `local` for the machine hapair runs on",
-            if all(text, "._-:") && !text.is_empty() { text } else { "host" }
+            if is_alphanumeric_or(text, "._-:") && !text.is_empty() { text } else { "host" }
         ));
     };
     if user.contains(':') {
@@ -96,14 +104,14 @@ pub(crate) fn reach(text: &str) -> Result<Reach, String> {
     if !is_user(user) {
         return Err(format!("{shown} has no valid user before the `@`; write `user@host`"));
     }
-    if host.is_empty() || !all(host, "._-") || host.starts_with(['-', '.']) || host.len() > 253 {
+    if host.is_empty() || !is_alphanumeric_or(host, "._-") || host.starts_with(['-', '.']) || host.len() > 253 {
         return Err(format!("{shown} has no valid host after the `@`; write `user@host[:port]`"));
     }
-    Ok(Reach::Ssh { user: user.to_owned(), host: host.to_owned(), port })
+    Ok(Connection::Ssh { user: user.to_owned(), host: host.to_owned(), port })
 }
 
 fn is_user(text: &str) -> bool {
-    !text.is_empty() && all(text, "._-") && !text.starts_with(['-', '.']) && text.len() <= 32
+    !text.is_empty() && is_alphanumeric_or(text, "._-") && !text.starts_with(['-', '.']) && text.len() <= 32
 }
 
 pub(crate) fn login_user(text: &str) -> Result<String, String> {
@@ -115,7 +123,7 @@ pub(crate) fn login_user(text: &str) -> Result<String, String> {
 
 pub(crate) fn host_key(text: &str) -> Result<String, String> {
     let digest = text.strip_prefix("SHA256:").unwrap_or_default();
-    if digest.len() == 43 && all(digest, "+/") {
+    if digest.len() == 43 && is_alphanumeric_or(digest, "+/") {
         return Ok(text.to_owned());
     }
     // The user may have pasted a whole line of ssh-keygen's output.
@@ -175,9 +183,9 @@ pub(crate) fn host(text: &str) -> Result<String, String> {
     }
     let right = !text.is_empty()
         && text.len() <= 253
-        && text
-            .split('.')
-            .all(|label| !label.is_empty() && label.len() <= 63 && all(label, "-") && !label.starts_with('-'));
+        && text.split('.').all(|label| {
+            !label.is_empty() && label.len() <= 63 && is_alphanumeric_or(label, "-") && !label.starts_with('-')
+        });
     if right {
         return Ok(text.to_owned());
     }
@@ -202,7 +210,11 @@ pub(crate) fn is_within(address: Ipv4Addr, (own, prefix): (Ipv4Addr, u8)) -> boo
 }
 
 pub(crate) fn interface(text: &str) -> Result<String, String> {
-    if (1..=15).contains(&text.len()) && all(text, "._-") && !text.starts_with(['-', '.']) && text != "lo" {
+    if (1..=15).contains(&text.len())
+        && is_alphanumeric_or(text, "._-")
+        && !text.starts_with(['-', '.'])
+        && text != "lo"
+    {
         return Ok(text.to_owned());
     }
     Err(format!("{} is not a network card or a bond; write a name that `ip link` shows, such as eno1", quote(text)))

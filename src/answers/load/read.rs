@@ -7,17 +7,17 @@ use serde::de::DeserializeOwned;
 
 use super::report::{Problem, suggests_secret};
 use super::secret::{self, References};
-use super::{form, slip, value};
+use super::{form, typo, value};
 use crate::answers::design::Design;
-use crate::answers::fields::{self, Field, Form, Kind, Need};
+use crate::answers::fields::{self, Field, Form, Kind, Requirement};
 use crate::answers::tree::{At, Entry, Node, Style, Tree, Value};
 use crate::answers::{Answers, Secret};
 
 /// After this many problems, unknown keys are not reported any more, because each is compared with all known keys.
-const MOST_UNKNOWN: usize = 100;
+const MAX_UNKNOWN_KEYS: usize = 100;
 
 /// A value with its position, for checks that compare values.
-pub(crate) struct Got<T> {
+pub(crate) struct Located<T> {
     pub(crate) value: T,
     pub(crate) at: At,
     pub(crate) path: String,
@@ -122,7 +122,7 @@ impl Reader<'_> {
     }
 
     /// Reports a value that is well-formed but not acceptable.
-    pub(crate) fn refuse<T>(&mut self, got: &Got<T>, message: impl Into<String>) {
+    pub(crate) fn refuse<T>(&mut self, got: &Located<T>, message: impl Into<String>) {
         self.problem(got.at, got.path.as_str(), message);
     }
 
@@ -172,7 +172,7 @@ impl Reader<'_> {
             Value::Null => &[],
             other => {
                 broken = true;
-                self.wrong(node.at, &path, &Kind::Section, other);
+                self.wrong_type(node.at, &path, &Kind::Section, other);
                 &[]
             }
         };
@@ -184,7 +184,7 @@ impl Reader<'_> {
         section
     }
 
-    fn wrong(&mut self, at: At, path: &str, kind: &Kind, found: &Value) {
+    fn wrong_type(&mut self, at: At, path: &str, kind: &Kind, found: &Value) {
         // A flawed value has already been reported.
         if !matches!(found, Value::Flawed) {
             let message = format!("expected {}, found {}", kind.expects(), found.describe());
@@ -199,7 +199,7 @@ impl Reader<'_> {
             Value::List(items) => Some(items),
             Value::Null => Some(&[]),
             other => {
-                self.wrong(entry.value.at, &section.path_of(key), &section.field(key).kind, other);
+                self.wrong_type(entry.value.at, &section.path_of(key), &section.field(key).kind, other);
                 None
             }
         }
@@ -221,7 +221,7 @@ impl Reader<'_> {
 
     pub(crate) fn unknown(&mut self, section: &Section<'_>, entry: &Entry, known: &[&str]) {
         // An empty key is the placeholder for a key that is not a single word, which has already been reported.
-        if entry.key.is_empty() || entry.duplicate || self.problems.len() >= MOST_UNKNOWN {
+        if entry.key.is_empty() || entry.duplicate || self.problems.len() >= MAX_UNKNOWN_KEYS {
             return;
         }
         let elsewhere = fields::named(&entry.key).find(|field| field.path.contains('.'));
@@ -253,7 +253,7 @@ impl Reader<'_> {
                 let message = format!("has no value; give {} or delete the line", kind.expects());
                 self.problem(key, path, message);
             }
-            other => self.wrong(node.at, path, kind, other),
+            other => self.wrong_type(node.at, path, kind, other),
         }
         None
     }
@@ -264,18 +264,18 @@ impl Reader<'_> {
         section: &Section<'_>,
         key: &str,
         parse: impl Fn(&str) -> Result<T, String>,
-    ) -> Option<Got<T>> {
+    ) -> Option<Located<T>> {
         let (path, field) = (section.path_of(key), section.field(key));
         let entry = match field.need {
-            Need::Default(text) if !section.has(key) => {
-                return parse(text).ok().map(|value| Got { value, at: section.at, path });
+            Requirement::Default(text) if !section.has(key) => {
+                return parse(text).ok().map(|value| Located { value, at: section.at, path });
             }
-            Need::Required => self.required(section, key)?,
+            Requirement::Required => self.required(section, key)?,
             _ => section.entry(key)?,
         };
         let (text, at) = self.scalar(&entry.value, entry.at, &path, &field.kind)?;
         match parse(text) {
-            Ok(value) => Some(Got { value, at, path }),
+            Ok(value) => Some(Located { value, at, path }),
             Err(message) => {
                 self.problem(at, path, message);
                 None
@@ -294,12 +294,12 @@ impl Reader<'_> {
     }
 
     /// Like [`Reader::read`], for a key that is required because of the value of another key.
-    pub(crate) fn needed<T>(
+    pub(crate) fn read_required<T>(
         &mut self,
         section: &Section<'_>,
         key: &str,
         parse: impl Fn(&str) -> Result<T, String>,
-    ) -> Option<Got<T>> {
+    ) -> Option<Located<T>> {
         self.required(section, key)?;
         self.read(section, key, parse)
     }
@@ -316,7 +316,7 @@ impl Reader<'_> {
         let (text, at) = self.scalar(&entry.value, entry.at, path, &Kind::Text(&form::SECRET))?;
         if !secret::is_reference(text) && suggests_secret(&entry.key) {
             self.clear.push(path.to_owned());
-            if let Some(doubt) = doubt(text, entry.value.style) {
+            if let Some(doubt) = secret_warning(text, entry.value.style) {
                 self.warn(at, path, doubt);
             }
         }
@@ -331,7 +331,7 @@ impl Reader<'_> {
                 None
             }
             Ok((secret, warning)) => {
-                if secret.reveal().contains(slip::invisible) {
+                if secret.reveal().contains(typo::invisible) {
                     let message = "this secret contains an invisible character, such as a no-break space; if it got there by \
                                    copying, type the secret again";
                     self.warn(at, path, message);
@@ -355,7 +355,7 @@ impl Reader<'_> {
 }
 
 /// A warning if YAML may read a clear-text secret differently than its author meant. Never quotes the secret.
-fn doubt(text: &str, style: Style) -> Option<&'static str> {
+fn secret_warning(text: &str, style: Style) -> Option<&'static str> {
     const QUOTES: [char; 14] = ['“', '”', '„', '‟', '‘', '’', '‚', '‛', '«', '»', '‹', '›', '「', '」'];
     if style.comment {
         Some(

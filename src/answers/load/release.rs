@@ -40,12 +40,12 @@ struct Release {
 }
 
 /// Characters that may separate two words.
-const BETWEEN: &str = " -_()";
+const SEPARATORS: &str = " -_()";
 
 /// What follows `word` and its separators in `text`; `None` if `text` does not begin with `word`, in upper or lower case.
 fn after<'a>(text: &'a str, word: &str) -> Option<&'a str> {
     let found = !word.is_empty() && text.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word));
-    found.then(|| text[word.len()..].trim_start_matches(|c| BETWEEN.contains(c)))
+    found.then(|| text[word.len()..].trim_start_matches(|c| SEPARATORS.contains(c)))
 }
 
 impl Release {
@@ -61,7 +61,7 @@ impl Release {
 
     /// Whether `text` names this release: by its code name, optionally after the distributor, or by distributor and
     /// version, optionally followed by the remaining words.
-    fn is(&self, text: &str) -> bool {
+    fn matches_name(&self, text: &str) -> bool {
         let [maker, more, version, support, code] = self.words.each_ref().map(String::as_str);
         let Some(rest) = after(text, maker) else { return after(text, code) == Some("") };
         let rest = after(rest, more).unwrap_or(rest);
@@ -73,7 +73,7 @@ impl Release {
                 if digits == 0 {
                     return false;
                 }
-                update[digits..].trim_start_matches(|c| BETWEEN.contains(c))
+                update[digits..].trim_start_matches(|c| SEPARATORS.contains(c))
             }
             None => rest,
         };
@@ -110,7 +110,7 @@ pub(crate) fn platform(text: &str) -> Result<String, String> {
     if text.eq_ignore_ascii_case("auto") {
         return Ok("auto".to_owned());
     }
-    if let Some(release) = RELEASES.iter().find(|release| release.is(text)) {
+    if let Some(release) = RELEASES.iter().find(|release| release.matches_name(text)) {
         return Ok(release.platform.clone());
     }
     let all = platforms().join(", ");

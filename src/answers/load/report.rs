@@ -71,7 +71,7 @@ impl fmt::Display for Problems {
             if line.trim().is_empty() {
                 continue;
             }
-            let (shown, caret) = picture(line, problem.column);
+            let (shown, caret) = excerpt(line, problem.column);
             write!(f, "\n{:>5} | {shown}\n      | {:caret$}^", problem.line, "")?;
         }
         Ok(())
@@ -88,7 +88,7 @@ fn lines(source: &str) -> Vec<&str> {
 }
 
 /// The part of a line around `column`, and the number of characters before the caret.
-fn picture(line: &str, column: usize) -> (String, usize) {
+fn excerpt(line: &str, column: usize) -> (String, usize) {
     let from = if column > WIDTH { column - WIDTH / 2 } else { 1 };
     let mut shown = String::new();
     let mut width = 0;
@@ -167,7 +167,7 @@ pub(super) fn secrets(node: &Node, pattern: &str, found: &mut Vec<Hidden>) {
                 let path = fields::join(pattern, &entry.key);
                 let known = fields::find(&path);
                 if known.map_or_else(|| may_be_secret(&entry.key, pattern), |field| field.secret) {
-                    leaves(&entry.value, suggests_secret(&entry.key), found);
+                    hide_leaves(&entry.value, suggests_secret(&entry.key), found);
                 } else if known.is_none() && pattern == "fencing" {
                     secrets(&entry.value, "fencing.<node>", found);
                 } else {
@@ -205,18 +205,18 @@ pub(in crate::answers) fn suggests_secret(key: &str) -> bool {
         || fields::nearest(&key, ["password"]).is_some()
 }
 
-fn leaves(node: &Node, told: bool, found: &mut Vec<Hidden>) {
+fn hide_leaves(node: &Node, told: bool, found: &mut Vec<Hidden>) {
     match &node.value {
         Value::Scalar(text) if text.starts_with("env:") || text.starts_with("file:") => {}
         Value::Scalar(_) | Value::Null | Value::Flawed => {
             let rest = told && !node.style.quoted;
             found.push(Hidden { at: node.origin.unwrap_or(node.at), rest });
         }
-        Value::List(items) => items.iter().for_each(|item| leaves(item, told, found)),
+        Value::List(items) => items.iter().for_each(|item| hide_leaves(item, told, found)),
         Value::Map(entries) => {
             for entry in entries {
                 found.push(Hidden { at: entry.at, rest: told });
-                leaves(&entry.value, told, found);
+                hide_leaves(&entry.value, told, found);
             }
         }
     }
@@ -227,7 +227,7 @@ fn leaves(node: &Node, told: bool, found: &mut Vec<Hidden>) {
 pub(super) fn hide_unparsed(source: &str) -> String {
     let mut text = String::with_capacity(source.len());
     for line in source.split_inclusive(['\n', '\r']) {
-        let keep = harmless(line);
+        let keep = safe_prefix_length(line);
         let (shown, rest) = line.split_at(keep);
         text.push_str(shown);
         text.extend(rest.chars().map(|c| if matches!(c, '\n' | '\r') { c } else { HIDDEN }));
@@ -236,7 +236,7 @@ pub(super) fn hide_unparsed(source: &str) -> String {
 }
 
 /// How many bytes of a line are safe to show. The whole line is safe if all its keys are known and not secret.
-fn harmless(line: &str) -> usize {
+fn safe_prefix_length(line: &str) -> usize {
     let code = line.trim_end();
     let lower = code.to_ascii_lowercase();
     let told = ["pass", "secret", "token"].iter().filter_map(|word| lower.find(word)).min();

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
-use super::value::{all, quote};
+use super::value::{is_alphanumeric_or, quote};
 use super::{Secrets, others_can_read};
 use crate::answers::Secret;
 use crate::encoding;
@@ -44,14 +44,15 @@ impl References<'_> {
     pub(super) fn secret(&self, text: &str) -> Result<(Secret, Option<String>), String> {
         let mut warning = None;
         let secret = if let Some(name) = text.strip_prefix(ENV) {
-            let word = !name.is_empty() && !name.starts_with(|c: char| c.is_ascii_digit()) && all(name, "_");
+            let word =
+                !name.is_empty() && !name.starts_with(|c: char| c.is_ascii_digit()) && is_alphanumeric_or(name, "_");
             if !word {
                 return Err(format!("{} does not name an environment variable; write env:NAME", quote(text)));
             }
             if self.secrets == Secrets::Leave {
                 return Ok((Secret::new(text), None));
             }
-            let kept = self.find_kept(text)?.map(str::to_owned);
+            let kept = self.find_stored(text)?.map(str::to_owned);
             Zeroizing::new(kept.or_else(|| (self.env)(name)).ok_or_else(|| {
                 format!(
                     "the environment variable {name} is not set; run `export {name}=...` before hapair, or \
@@ -88,7 +89,7 @@ impl References<'_> {
     }
 
     /// Looks up a reference in `kept`. `Ok(None)` means that the reference may be resolved on this machine.
-    fn find_kept(&self, name: &str) -> Result<Option<&str>, String> {
+    fn find_stored(&self, name: &str) -> Result<Option<&str>, String> {
         let kept = self.kept.get(name).map(Secret::reveal);
         let is_lacking = |typed: &[&str]| kept.map_or(!typed.contains(&name), str::is_empty);
         if self.secrets == Secrets::Resolve && self.typed.is_some_and(is_lacking) {
@@ -103,16 +104,16 @@ impl References<'_> {
 
     /// The text of a file, and whether others can read it.
     fn read(&self, path: &str) -> Result<(Zeroizing<String>, bool), String> {
-        if let Some(kept) = self.find_kept(path)? {
+        if let Some(kept) = self.find_stored(path)? {
             return Ok((Zeroizing::new(kept.to_owned()), false));
         }
-        let full = full(path, self.env, self.base)?;
+        let full = absolute_path(path, self.env, self.base)?;
         read(&full).map_err(|error| format!("the file {} cannot be read: {error}", quote(&full.to_string_lossy())))
     }
 }
 
 /// The absolute path: `~` is the home directory, and other relative paths start from the folder of the answers file.
-pub(super) fn full(path: &str, env: &dyn Fn(&str) -> Option<String>, base: &Path) -> Result<PathBuf, String> {
+pub(super) fn absolute_path(path: &str, env: &dyn Fn(&str) -> Option<String>, base: &Path) -> Result<PathBuf, String> {
     let Some(rest) = path.strip_prefix('~') else {
         let path = base.join(path);
         return Ok(std::path::absolute(&path).unwrap_or(path));

@@ -20,7 +20,7 @@ pub(crate) fn any_case(word: &str) -> String {
 }
 
 /// Words that may precede a secret in a text that should not contain one, such as `admin password=...`.
-const TELLING: [&str; 4] = ["pass", "pwd", "secret", "token"];
+const SECRET_MARKERS: [&str; 4] = ["pass", "pwd", "secret", "token"];
 
 /// A text with possible secrets masked: the password in a URL or a login, and whatever follows a word such as `password`.
 pub(crate) fn masked(text: &str) -> Cow<'_, str> {
@@ -32,7 +32,7 @@ pub(crate) fn masked(text: &str) -> Cow<'_, str> {
         return Cow::Owned(format!("{}{MASK}{}", &text[..from], masked(&text[to..])));
     }
     let lower = text.to_ascii_lowercase();
-    let told = TELLING.iter().filter_map(|word| lower.find(word)).min();
+    let told = SECRET_MARKERS.iter().filter_map(|word| lower.find(word)).min();
     let secret = told.and_then(|word| {
         let after = word + text[word..].find([':', '=', ' ', '\t'])?;
         let value = after + text[after..].find(|c: char| !":= \t".contains(c))?;
@@ -54,7 +54,7 @@ pub(crate) fn quote(text: &str) -> String {
     format!("`{}`", shown.replace("\\'", "'").replace("\\\"", "\""))
 }
 
-pub(crate) fn all(text: &str, others: &str) -> bool {
+pub(crate) fn is_alphanumeric_or(text: &str, others: &str) -> bool {
     text.chars().all(|c| c.is_ascii_alphanumeric() || others.contains(c))
 }
 
@@ -87,7 +87,7 @@ pub(crate) fn cluster(text: &str) -> Result<String, String> {
 /// Whether a path is absolute and normalised: no empty, `.` or `..` components.
 fn normalised(text: &str, others: &str) -> bool {
     text.starts_with('/')
-        && all(text, others)
+        && is_alphanumeric_or(text, others)
         && text[1..].split('/').all(|part| !part.is_empty() && part != "." && part != "..")
 }
 
@@ -114,7 +114,7 @@ pub(crate) fn volume_group(text: &str) -> Result<String, String> {
     if text == "hapair" {
         return Err("hapair needs the name `hapair` for a group of its own; rename yours with vgrename".to_owned());
     }
-    if (1..=100).contains(&text.len()) && all(text, "._+-") && !text.starts_with(['-', '.']) {
+    if (1..=100).contains(&text.len()) && is_alphanumeric_or(text, "._+-") && !text.starts_with(['-', '.']) {
         return Ok(text.to_owned());
     }
     Err(format!("{} is not the name of a volume group; write one that `vgs` lists, without /dev", quote(text)))
@@ -220,7 +220,7 @@ pub(crate) fn mirror(text: &str) -> Result<Option<String>, String> {
     }
     let host = web.is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_alphanumeric()));
     let file = text.strip_prefix("file:").is_some_and(|path| path.starts_with('/'));
-    if (host || file) && all(text, ":/._-+~%,=@") {
+    if (host || file) && is_alphanumeric_or(text, ":/._-+~%,=@") {
         return Ok(Some(text.to_owned()));
     }
     Err(format!("{} is not the URL of a mirror; write `none`, http://..., https://... or file:/...", quote(text)))
@@ -288,7 +288,7 @@ pub(crate) fn sha256(text: &str) -> Result<String, String> {
 }
 
 pub(crate) fn instance_id(text: &str) -> Result<String, String> {
-    if (1..=64).contains(&text.len()) && all(text, "._-") {
+    if (1..=64).contains(&text.len()) && is_alphanumeric_or(text, "._-") {
         return Ok(text.to_owned());
     }
     Err(format!("{} is not an instance id; use 1 to 64 letters, digits, `.`, `_` and `-`", quote(text)))
@@ -313,7 +313,7 @@ pub(crate) fn user(text: &str) -> Result<String, String> {
 pub(crate) fn vm_name(text: &str) -> Result<String, String> {
     // The name is also an id in the cluster's XML, and XML ids begin with a letter.
     let right = text.len() <= 63
-        && all(text, "._-")
+        && is_alphanumeric_or(text, "._-")
         && text.starts_with(|c: char| c.is_ascii_alphabetic())
         && !text.ends_with('.')
         && !text.contains("..");
@@ -330,7 +330,7 @@ pub(crate) fn bridge(text: &str) -> Result<Option<String>, String> {
     if text.eq_ignore_ascii_case("none") {
         return Ok(None);
     }
-    if (1..=15).contains(&text.len()) && all(text, "._-") && !text.starts_with(['-', '.']) {
+    if (1..=15).contains(&text.len()) && is_alphanumeric_or(text, "._-") && !text.starts_with(['-', '.']) {
         return Ok(Some(text.to_owned()));
     }
     Err(format!(
@@ -363,7 +363,7 @@ pub(crate) fn mac(text: &str) -> Result<String, String> {
 
 pub(crate) fn agent(text: &str) -> Result<String, String> {
     let name = text.strip_prefix("fence_").unwrap_or_default();
-    if !name.is_empty() && all(name, "_-") {
+    if !name.is_empty() && is_alphanumeric_or(name, "_-") {
         return Ok(text.to_owned());
     }
     Err(format!(

@@ -4,12 +4,12 @@ use std::collections::HashMap;
 
 use super::{Disk, Firmware, Image, Interface, TextFile, Vm, VmSource};
 use crate::answers::Schedule;
-use crate::answers::load::read::{Got, Reader, Section};
+use crate::answers::load::read::{Located, Reader, Section};
 use crate::answers::load::{form, net, size, value};
 use crate::answers::tree::Value;
 
 /// The limit on disks per VM. More disks can't each be named with a letter.
-const MOST_DISKS: usize = 16;
+const MAX_DISKS: usize = 16;
 
 impl Reader<'_> {
     pub(in crate::answers) fn vms(&mut self, file: &Section<'_>, is_xen: bool) -> Option<Vec<Vm>> {
@@ -22,7 +22,7 @@ impl Reader<'_> {
         let mut macs: HashMap<String, String> = HashMap::new();
         for section in &sections {
             let name = self.read(section, "name", value::vm_name);
-            self.one_mac(section, &mut macs);
+            self.check_unique_mac(section, &mut macs);
             names.push(name.as_ref().map(|got| got.value.clone()));
             let vm = self.vm(section, name.as_ref().map(|got| got.value.clone()), &mut macs);
             let check = self.guest_check(section, !is_xen);
@@ -50,7 +50,7 @@ impl Reader<'_> {
     }
 
     /// Refuses a duplicate MAC address: two interfaces with the same address would receive each other's packets.
-    fn one_mac(&mut self, section: &Section<'_>, macs: &mut HashMap<String, String>) {
+    fn check_unique_mac(&mut self, section: &Section<'_>, macs: &mut HashMap<String, String>) {
         let Some(entry) = section.entry("mac") else { return };
         // An invalid address is reported where the VM is read.
         let Value::Scalar(text) = &entry.value.value else { return };
@@ -77,7 +77,7 @@ impl Reader<'_> {
             self.exclude(
                 section,
                 "config",
-                &super::describing().collect::<Vec<_>>(),
+                &super::hardware_keys().collect::<Vec<_>>(),
                 ", which already sets it; delete one of the two",
             );
             let path = self.take(section, "config", value::config);
@@ -128,7 +128,7 @@ impl Reader<'_> {
         Some(Vm { prefer, shutdown_timeout, provisioning: provisioning?, devices: devices?, ..Vm::new(name?, source) })
     }
 
-    pub(in crate::answers) fn text_file(&mut self, got: Got<String>) -> Option<TextFile> {
+    pub(in crate::answers) fn text_file(&mut self, got: Located<String>) -> Option<TextFile> {
         match self.references.file(&got.value) {
             Ok(text) => Some(TextFile { path: got.value, text }),
             Err(message) => {
@@ -149,8 +149,8 @@ impl Reader<'_> {
 
     fn disks(&mut self, section: &Section<'_>) -> Option<Vec<Disk>> {
         let sections = self.sections(section, "disks")?;
-        if sections.is_empty() || sections.len() > MOST_DISKS {
-            let message = format!("lists {} disks; a VM has 1 to {MOST_DISKS}", sections.len());
+        if sections.is_empty() || sections.len() > MAX_DISKS {
+            let message = format!("lists {} disks; a VM has 1 to {MAX_DISKS}", sections.len());
             self.problem(section.place("disks"), section.path_of("disks"), message);
             return None;
         }
@@ -198,9 +198,9 @@ impl Reader<'_> {
     fn interfaces(&mut self, section: &Section<'_>, macs: &mut HashMap<String, String>) -> Option<Vec<Interface>> {
         let mut interfaces = Vec::new();
         for interface in &self.sections(section, "interfaces")? {
-            self.one_mac(interface, macs);
+            self.check_unique_mac(interface, macs);
             let bridge = self.read(interface, "bridge", value::bridge);
-            if let Some(got @ Got { value: None, .. }) = &bridge {
+            if let Some(got @ Located { value: None, .. }) = &bridge {
                 self.refuse(got, "a network card needs a bridge; to have no card, delete this item");
             }
             let mac = self.take(interface, "mac", value::mac);

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::*;
 use crate::answers::GuestCheck;
-use crate::node::scripted::{Scripted, fails, says};
+use crate::node::scripted::{Scripted, fails, succeeds};
 
 const IDLE: &str = " 3: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n    ns:8 ap:0 oos:0\n";
 
@@ -27,7 +27,7 @@ impl Rig {
         let answers = Arc::clone(&agent_answers);
         let node = Scripted::new(move |cmd| {
             let is_silent = cmd.shown().contains("guest-ping") && !answers.load(Ordering::SeqCst);
-            Ok(if is_silent { fails(1, "not responding") } else { says(cluster.clone()) })
+            Ok(if is_silent { fails(1, "not responding") } else { succeeds(cluster.clone()) })
         });
         let check = GuestCheck { target: "agent".to_owned(), timeout: 60, on_hang };
         let guest = Guest { vm: "vm01".to_owned(), check, minor: 3, is_awaited: false };
@@ -53,7 +53,7 @@ impl Rig {
         if self.node.shown()[before..].iter().any(|command| command.ends_with("destroy vm01")) {
             return "cut";
         }
-        if host.note("hung", &self.guest).exists() { "hung" } else { "fine" }
+        if host.note_path("hung", &self.guest).exists() { "hung" } else { "fine" }
     }
 }
 
@@ -116,7 +116,7 @@ fn a_port_answers_while_something_listens_there() {
 fn under_xen_a_run_is_told_by_its_domain_id() {
     let instance = |state: &str| {
         let list = format!("Name  ID  Mem VCPUs\tState\tTime(s)\nvm01   7  512     1     {state}      12.3\n");
-        let node = Scripted::new(move |_| Ok(says(list.clone())));
+        let node = Scripted::new(move |_| Ok(succeeds(list.clone())));
         Host { node: &node, root: Path::new("/"), is_xen: true }.instance("vm01")
     };
     assert_eq!([instance("-b----"), instance("--p---")], [Some("7".to_owned()), None]);

@@ -5,10 +5,10 @@ use std::fmt::Write as _;
 
 use base64::Engine as _;
 
-use super::{Item, What, Who};
+use super::{Instruction, Item, Nodes};
 use crate::node::{At, Cmd, quote};
 use crate::pair::device::PROBE;
-use crate::plan::action::Told;
+use crate::plan::action::NodeValue;
 use crate::plan::action::file::WRITE;
 use crate::plan::secrets::Secrets;
 
@@ -40,27 +40,27 @@ impl Shell {
 
     /// Renders one item as shell lines. `kind` is the kind of the item's action. `told` contains the item's
     /// placeholders for values that are read from the nodes.
-    pub fn lines(&mut self, kind: &str, item: &Item, told: &[Told]) -> String {
+    pub fn lines(&mut self, kind: &str, item: &Item, told: &[NodeValue]) -> String {
         let whom = match item.who {
-            Who::Both => "both",
-            Who::One(At::First) => "1",
-            Who::One(At::Second) => "2",
+            Nodes::Both => "both",
+            Nodes::One(At::First) => "1",
+            Nodes::One(At::Second) => "2",
         };
         match &item.what {
-            What::Run(cmd) => self.order(kind, whom, cmd, told),
-            What::Unless(look, cmd) => {
+            Instruction::Run(cmd) => self.write_line(kind, whom, cmd, told),
+            Instruction::Unless(look, cmd) => {
                 let run = self.words(kind, &cmd.argv, told);
                 format!("unless {whom} {} {run}", quote::word(look))
             }
-            What::Look(cmd) => format!("look {whom} {}", self.words(kind, &cmd.argv, told)),
-            What::Decide(words) => format!("decide {}", quote::word(words)),
-            What::Wait { what, shell, limit } => {
+            Instruction::Query(cmd) => format!("look {whom} {}", self.words(kind, &cmd.argv, told)),
+            Instruction::Decide(words) => format!("decide {}", quote::word(words)),
+            Instruction::Wait { what, shell, limit } => {
                 format!("# wait: {}\nwait_for {whom} {limit} {}", one_line(what), quote::word(shell))
             }
         }
     }
 
-    fn order(&mut self, kind: &str, whom: &str, cmd: &Cmd, told: &[Told]) -> String {
+    fn write_line(&mut self, kind: &str, whom: &str, cmd: &Cmd, told: &[NodeValue]) -> String {
         if cmd.stdin.is_empty() && cmd.argv.get(2).is_none_or(|script| script != WRITE) {
             return format!("on {whom} {}", self.words(kind, &cmd.argv, told));
         }
@@ -81,7 +81,7 @@ impl Shell {
     }
 
     fn with_input(&mut self, kind: &str, line: &str, input: &[u8]) -> String {
-        if Secrets::is_stand_in_of_authkey(input) {
+        if Secrets::is_authkey_placeholder(input) {
             return format!("head -c 256 /dev/urandom >\"$work/text\"\n{line} <\"$work/text\"");
         }
         let Ok(text) = std::str::from_utf8(input).map(Secrets::with_names) else {
@@ -89,7 +89,7 @@ impl Shell {
             return format!("echo {coded} | base64 -d >\"$work/text\"\n{line} <\"$work/text\"");
         };
         if text.starts_with("# ") && text.contains("\nset -u\n") {
-            let name = self.named(&format!("{kind}-input"), &text);
+            let name = self.register_program(&format!("{kind}-input"), &text);
             return format!("{line} <\"$work/program-{name}\"");
         }
         let filled = text.contains(Secrets::NAMED);
@@ -109,12 +109,12 @@ impl Shell {
     }
 
     /// The words of a command, quoted for the shell that runs the script.
-    fn words(&mut self, kind: &str, argv: &[String], told: &[Told]) -> String {
+    fn words(&mut self, kind: &str, argv: &[String], told: &[NodeValue]) -> String {
         let word = |word: &String| {
             if let Some(told) = told.iter().find(|told| told.text == *word) {
                 format!("\"$({})\"", self.read(kind, told))
             } else if word.lines().count() > SHORT {
-                format!("\"$(program {})\"", self.named(kind, word))
+                format!("\"$(program {})\"", self.register_program(kind, word))
             } else {
                 quote::word(word)
             }
@@ -122,12 +122,12 @@ impl Shell {
         argv.iter().map(word).collect::<Vec<_>>().join(" ")
     }
 
-    fn read(&mut self, kind: &str, told: &Told) -> String {
+    fn read(&mut self, kind: &str, told: &NodeValue) -> String {
         format!("look {} {}", told.at.index() + 1, self.words(&format!("{kind}-look"), &told.read.argv, &[]))
     }
 
     /// Registers a program and returns its name, which is derived from the kind of the first action that runs it.
-    fn named(&mut self, kind: &str, text: &str) -> String {
+    fn register_program(&mut self, kind: &str, text: &str) -> String {
         if let Some((name, _)) = self.programs.iter().find(|(_, known)| known.trim_end() == text.trim_end()) {
             return name.clone();
         }
@@ -183,9 +183,9 @@ mod tests {
         said.remove(0)
     }
 
-    fn lines(what: What, told: &[Told]) -> String {
+    fn lines(what: Instruction, told: &[NodeValue]) -> String {
         let mut shell = Shell::new();
-        let lines = shell.lines("order", &Item { who: Who::One(At::First), what }, told);
+        let lines = shell.lines("order", &Item { who: Nodes::One(At::First), what }, told);
         format!(
             "{}{lines}",
             shell.definitions().split_once("keep order").map_or(String::new(), |(_, rest)| format!("keep order{rest}"))
@@ -208,29 +208,32 @@ mod tests {
         ];
         let argv = ["printf", "<%s>"].into_iter().chain(words);
         let wanted: String = words.iter().map(|word| format!("<{word}>")).collect();
-        assert_eq!(run(&lines(What::Run(Cmd::write(argv.clone())), &[]), &[]), wanted);
+        assert_eq!(run(&lines(Instruction::Run(Cmd::write(argv.clone())), &[]), &[]), wanted);
         // After a check, in a wait, and where a node supplies a word.
-        let unless = What::Unless("[ \"it's\" = so ]".to_owned(), Cmd::write(argv.clone()));
+        let unless = Instruction::Unless("[ \"it's\" = so ]".to_owned(), Cmd::write(argv.clone()));
         assert_eq!(run(&lines(unless, &[]), &[]), wanted);
-        assert_eq!(run(&lines(What::Unless("[ \"it's\" = \"it's\" ]".to_owned(), Cmd::write(argv)), &[]), &[]), "");
-        let wait = What::Wait { what: "it".to_owned(), shell: "[ \"it's\" = \"it's\" ]".to_owned(), limit: 1 };
+        assert_eq!(
+            run(&lines(Instruction::Unless("[ \"it's\" = \"it's\" ]".to_owned(), Cmd::write(argv)), &[]), &[]),
+            ""
+        );
+        let wait = Instruction::Wait { what: "it".to_owned(), shell: "[ \"it's\" = \"it's\" ]".to_owned(), limit: 1 };
         assert_eq!(run(&lines(wait, &[]), &[]), "");
         let read = Cmd::read(["printf", "%s", "what 'it' $says"]);
-        let told = [Told { text: "STAND-IN".to_owned(), at: At::Second, read }];
-        let asks = What::Run(Cmd::write(["printf", "<%s>", "STAND-IN"]));
+        let told = [NodeValue { text: "STAND-IN".to_owned(), at: At::Second, read }];
+        let asks = Instruction::Run(Cmd::write(["printf", "<%s>", "STAND-IN"]));
         assert_eq!(run(&lines(asks, &told), &[]), "<what 'it' $says>");
         let long = "echo \"it's $1\"\n# one\n# two\n# three\n# four\n";
-        assert_eq!(run(&lines(What::Run(Cmd::write_sh(long, ["x y"])), &[]), &[]), "it's x y\n");
+        assert_eq!(run(&lines(Instruction::Run(Cmd::write_sh(long, ["x y"])), &[]), &[]), "it's x y\n");
     }
 
     #[test]
     fn texts_arrive_intact_and_secrets_are_filled_in_at_run_time() {
         for text in ["plain\n", "no end", "END\n$HOME `id`\\\n", "\ttab's\n\n"] {
-            assert_eq!(run(&lines(What::Run(Cmd::write(["cat"]).stdin(text)), &[]), &[]), text);
+            assert_eq!(run(&lines(Instruction::Run(Cmd::write(["cat"]).stdin(text)), &[]), &[]), text);
         }
-        let bytes = What::Run(Cmd::write(["od", "-An", "-tx1"]).stdin([0, 255, 10]));
+        let bytes = Instruction::Run(Cmd::write(["od", "-An", "-tx1"]).stdin([0, 255, 10]));
         assert_eq!(run(&lines(bytes, &[]), &[]).trim(), "00 ff 0a");
-        let xml = lines(What::Run(Cmd::write(["cat"]).stdin("<nvpair value=\"hapair_secret_1\"/>\n")), &[]);
+        let xml = lines(Instruction::Run(Cmd::write(["cat"]).stdin("<nvpair value=\"hapair_secret_1\"/>\n")), &[]);
         let secret = "a&b<c>\"d' \\1\\n&amp; $x";
         assert!(!xml.contains(secret));
         assert_eq!(

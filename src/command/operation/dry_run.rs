@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::{Edit, Operation};
 use crate::command::plan::view::View;
-use crate::command::{print, print_json, say};
+use crate::command::{print, print_json, print_message};
 use crate::exit;
 use crate::pair::refusal::RefusalKind;
 use crate::plan::action::State;
@@ -40,7 +40,7 @@ pub(super) fn show<S>(
     }
     let edited = match operation.edit {
         Some(Edit::Before(next) | Edit::After(next)) => {
-            next.would_commit()?.iter().for_each(|note| say(note));
+            next.would_commit()?.iter().for_each(|note| print_message(note));
             next.file()
                 .filter(|_| next.config.as_ref().is_some_and(Config::changes_file))
                 .map(|file| file.display().to_string())

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 
 use super::Options;
-use crate::command::{print_json, say};
+use crate::command::{print_json, print_message};
 use crate::exit;
 use crate::node::{At, Cmd};
 use crate::run::config::store::FOLDER;
@@ -16,29 +16,29 @@ use crate::ui::report::Format;
 
 const SCRIPT: &str = include_str!("hand_over.sh");
 const LOG: &str = "/var/lib/hapair/handover.log";
-const BETWEEN: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The error that ends a sequence's stages when the next node to work on is the one that hapair runs on.
 #[derive(Debug)]
-pub(super) struct OwnTurn;
+pub(super) struct HandOverNeeded;
 
-impl std::fmt::Display for OwnTurn {
+impl std::fmt::Display for HandOverNeeded {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("hapair itself runs on this node, and would not see it come back")
     }
 }
 
-impl std::error::Error for OwnTurn {}
+impl std::error::Error for HandOverNeeded {}
 
 /// Checks that the peer of `here` can continue the command.
 pub(in crate::command) fn check(setup: &Setup, here: At) -> Result<(), Failure> {
     let [name, peer] = [here, here.peer()].map(|at| setup.answers.names()[at]);
-    let pair = setup.connect_what_answers().map_err(|error| failed(None, format!("{error:#}"), ""))?;
+    let pair = setup.connect_available_read_only().map_err(|error| failed(None, format!("{error:#}"), ""))?;
     let read = Cmd::read_sh(r#"[ -d "$1" ] && PATH=/usr/local/bin:$PATH hapair build"#, [FOLDER]);
     if pair.at(here.peer()).exec(&read).map_err(|lost| unreachable(peer, &lost))?.ok() {
         return Ok(());
     }
-    let what = format!("{OwnTurn}; {peer} can't take over, since it lacks hapair or the pair's configuration");
+    let what = format!("{HandOverNeeded}; {peer} can't take over, since it lacks hapair or the pair's configuration");
     Err(refused(Some(name), what, "run hapair install first, or run this from a third machine"))
 }
 
@@ -58,13 +58,13 @@ pub(in crate::command) fn run(setup: &Setup, words: &[&str], options: &Options<'
         let what = format!("it can't take over the turn of {name}: {}", started.errors().trim());
         return Err(failed(Some(&peer.name), what, &format!("run there: hapair {}", words.join(" "))).into());
     }
-    say(&format!(
+    print_message(&format!(
         "It is the turn of {name}, where this runs, so {0} takes over. Your session here ends when {name} restarts; to see the rest, on {0}: tail -f {LOG}",
         peer.name
     ));
     let mut shown = 0;
     while !options.cancel.requested() {
-        std::thread::sleep(BETWEEN);
+        std::thread::sleep(POLL_INTERVAL);
         let follow = Cmd::read_sh(SCRIPT, ["follow", &(shown + 1).to_string()]);
         let output = peer.exec(&follow).map_err(|lost| unreachable(&peer.name, &lost))?;
         let mut lines = output.stdout.split_inclusive(|byte| *byte == b'\n');
@@ -75,13 +75,13 @@ pub(in crate::command) fn run(setup: &Setup, words: &[&str], options: &Options<'
             if options.format == Format::Json && line.starts_with('{') {
                 print_json(&line)?;
             } else {
-                say(line.trim_end());
+                print_message(line.trim_end());
             }
         }
         if let Some(code) = state.strip_prefix("ended") {
             return Ok(code.trim().parse().unwrap_or(exit::STEP_FAILED));
         }
     }
-    say(&format!("{} goes on by itself; to stop it, there: systemctl stop hapair-handover", peer.name));
+    print_message(&format!("{} goes on by itself; to stop it, there: systemctl stop hapair-handover", peer.name));
     Ok(exit::INTERRUPTED)
 }

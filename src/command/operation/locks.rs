@@ -19,7 +19,7 @@ use crate::run::record::Claim;
 use crate::run::setup::Setup;
 
 /// The pause between two attempts to reacquire the locks.
-const BETWEEN: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) struct RunLocks<'a> {
     pub(super) setup: &'a Setup,
@@ -65,7 +65,8 @@ impl RunLocks<'_> {
     /// Keeps the lost node from running VMs until it has caught up. Must precede storing the answers, which is the
     /// first change that the node misses.
     fn hold(&self, lost: At) -> Result<(), Failure> {
-        let (survivor, command) = (self.claim.pair.at(lost.peer()), alone::hold(&self.setup.answers, lost));
+        let (survivor, command) =
+            (self.claim.pair.at(lost.peer()), alone::ban_until_caught_up(&self.setup.answers, lost));
         let output = survivor.exec(&Cmd::write(command.run)).map_err(|why| unreachable(&survivor.name, &why))?;
         if !output.ok() {
             let what = format!("it can't {}: {}", command.title, output.errors().trim());
@@ -164,7 +165,7 @@ impl Locks for RunLocks<'_> {
             if !std::mem::replace(&mut is_told, true) {
                 self.log.note(format!("waiting for another run: {}", other.trim())).map_err(failure)?;
             }
-            std::thread::sleep(BETWEEN);
+            std::thread::sleep(RETRY_INTERVAL);
         }
         Ok(())
     }

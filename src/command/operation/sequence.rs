@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::hand_over::{self, OwnTurn};
+use super::hand_over::{self, HandOverNeeded};
 use super::{Operation, Options, Runner};
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit;
-use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::plan::PlannedAction;
 use crate::plan::action::Action;
@@ -16,7 +16,7 @@ use crate::plan::action::command::{Command, script};
 use crate::run::failure::{Failure, refused};
 use crate::run::lock::Lock;
 use crate::run::record::{Claim, RENEWED_EVERY};
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 use crate::run::{state, ticker};
 
@@ -48,7 +48,7 @@ impl Sequence {
         sequence.held().iter().for_each(|claim| claim.release());
         drop(lock);
         match result {
-            Err(error) if error.is::<OwnTurn>() => hand_over::run(setup, again, options),
+            Err(error) if error.is::<HandOverNeeded>() => hand_over::run(setup, again, options),
             result => result,
         }
     }
@@ -151,11 +151,11 @@ impl<'a> Turns<'a> {
         for (number, at) in self.nodes.iter().copied().enumerate() {
             let name = setup.answers.names()[at];
             let runner = Runner::begin(setup, &format!("{} {name}", self.work), options)?;
-            let session =
-                runner.live(&Setup::connect_even_one, Needs::Both("a node has its turn only while both are up"))?;
+            let session = runner
+                .live(&Setup::connect_available, RequiredNodes::Both("a node has its turn only while both are up"))?;
             let began = Instant::now();
             let operation = loop {
-                match self.plan(at, &ClusterStatus::look(&setup.answers, &session.pair), prepare) {
+                match self.plan(at, &ClusterStatus::query(&setup.answers, &session.pair), prepare) {
                     Err(_) if options.cancel.requested() => return Ok(exit::INTERRUPTED),
                     Err(_) if number > 0 && began.elapsed() < SETTLE => std::thread::sleep(Duration::from_secs(10)),
                     Err(error) => return Err(error.context(format!("{name} was left alone"))),
@@ -163,7 +163,7 @@ impl<'a> Turns<'a> {
                 }
             };
             if setup.local() == Some(at) && !options.dry_run {
-                return Err(OwnTurn.into());
+                return Err(HandOverNeeded.into());
             }
             match runner.execute(&session, operation)? {
                 exit::DONE => {}
@@ -194,15 +194,15 @@ pub(crate) fn remove_mark(title: String, name: &str) -> Command {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::answers::Reach;
-    use crate::judge::status::tests::{GOOD, MOUNTS, answers, node, view};
+    use crate::answers::Connection;
+    use crate::diagnosis::status::tests::{GOOD, MOUNTS, answers, node, view};
     use crate::plan::operation::Invocation;
     use crate::run::setup::GlobalOptions;
 
     fn setup(here: Option<At>) -> Setup {
         let mut answers = answers();
         if let Some(at) = here {
-            answers.nodes[at].ssh = Reach::Local;
+            answers.nodes[at].ssh = Connection::Local;
         }
         Setup::new(answers, GlobalOptions { state_dir: Some("/nowhere".into()), ..GlobalOptions::default() }).unwrap()
     }
@@ -216,7 +216,7 @@ mod tests {
         node.cluster = Ok(view);
         let mut peer = node.clone();
         peer.notes.extend(mark.map(|work| (format!("turn-{work}"), "node1".to_owned())));
-        ClusterStatus::judge(&answers(), [Ok(node), Ok(peer)])
+        ClusterStatus::evaluate(&answers(), [Ok(node), Ok(peer)])
     }
 
     #[test]

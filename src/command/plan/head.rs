@@ -65,7 +65,7 @@ pub(super) fn text(setup: &Setup, view: &View<'_>) -> String {
         .collect();
     let downs = if downs.is_empty() { vec!["no node".to_owned()] } else { downs };
     let mut takes = vec!["as each step says below".to_owned()];
-    takes.extend(view.first_copy.map(|copy| format!("the first copy of the disk {}", copy.words())));
+    takes.extend(view.first_copy.map(|copy| format!("the first copy of the disk {}", copy.describe())));
     let alone = "all other disks and partitions, the addresses of the nodes, and files that no step names";
     let mut text = String::new();
     for (title, lines) in

@@ -7,9 +7,9 @@ use serde_json::json;
 
 use crate::change::Risk;
 use crate::node::At;
-use crate::plan::action::{Memory, State};
+use crate::plan::action::{JournalFacts, State};
 use crate::plan::{Plan, PlannedAction, PlannedStep};
-use crate::run::engine::Looked;
+use crate::run::engine::QueryResults;
 use crate::run::first_copy::FirstCopy;
 use crate::run::session::Session;
 use crate::run::setup::Setup;
@@ -39,9 +39,9 @@ pub struct View<'a> {
     /// Each step, as it is shown, with its actions on each node.
     pub steps: Vec<(&'a PlannedStep, Vec<Entry<'a>>)>,
     /// The results of the query; `None` offline.
-    pub looked: Option<Looked>,
+    pub looked: Option<QueryResults>,
     /// What else is known about the pair.
-    pub memory: Memory,
+    pub memory: JournalFacts,
     /// The estimated duration of the initial sync, if the plan has one.
     pub first_copy: Option<FirstCopy>,
     /// The last line of the text if no node was queried.
@@ -62,7 +62,7 @@ impl<'a> View<'a> {
             bail!("the plan has no step");
         }
         let actions: Vec<&PlannedAction> = steps.iter().flat_map(|(step, _)| &step.actions).collect();
-        let looked = session.map(|session| session.look(&actions)).transpose()?;
+        let looked = session.map(|session| session.query(&actions)).transpose()?;
         let memory = session.map(|session| session.memory.clone()).unwrap_or_default();
         let mut viewed = Vec::new();
         let mut index = 0;
@@ -125,7 +125,7 @@ impl<'a> View<'a> {
             let _ = writeln!(text, "{}: {}{state}", step.step.id, step.step.title);
             text.push_str(&lines);
             if let Some(copy) = self.first_copy.filter(|_| step.step.id == FIRST_COPY) {
-                let _ = writeln!(text, "    both: {}", copy.words());
+                let _ = writeln!(text, "    both: {}", copy.describe());
             }
         }
         if self.looked.is_none() {

@@ -5,15 +5,15 @@ use std::fs;
 
 use anyhow::Result;
 
-use super::{Peer, exists, peer_has, say};
+use super::{Peer, exists, peer_has, print_message};
 use crate::node::process::{run, uptime};
 use crate::pair::quorum::{LEASE, LEASE_SECONDS, Settings};
 
 /// Seconds that DRBD needs to notice the loss of its peer. After a stall, a node's mirrors still appear connected for
 /// this long.
-const DRBD_PATIENCE: u64 = 30;
+const DRBD_DETECTION_SECONDS: u64 = 30;
 /// A gap of more than this many seconds between two checks means that the node has stalled.
-const STANDSTILL: u64 = 60;
+const STALL_SECONDS: u64 = 60;
 
 #[derive(Debug, Default)]
 pub(super) struct Lease {
@@ -37,12 +37,15 @@ impl Lease {
             write(0)?;
         }
         let (until, now) = (until.unwrap_or(0), uptime()?);
-        if self.looked.replace(now).is_some_and(|looked| now > looked + STANDSTILL * settings.pace) {
-            self.waking_until = now + DRBD_PATIENCE * settings.pace;
+        if self.looked.replace(now).is_some_and(|looked| now > looked + STALL_SECONDS * settings.pace) {
+            self.waking_until = now + DRBD_DETECTION_SECONDS * settings.pace;
         }
         if now > until {
             if !std::mem::replace(&mut self.has_expired, true) && until > 0 {
-                say(&format!("{} may have written without this node, which will not take over its VMs", settings.peer));
+                print_message(&format!(
+                    "{} may have written without this node, which will not take over its VMs",
+                    settings.peer
+                ));
             }
             distrust_copies(settings)?;
         }

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 
-use super::{Peer, create, exists, look_at_votes, remove, say, without_witness};
+use super::{Peer, create, exists, print_message, query_votes, remove, without_witness};
 use crate::node::process::{run, uptime};
 use crate::pair::quorum::{LAST_NODE, NO_VOTE, Settings, Votes, WAS_LAST_NODE};
 
@@ -16,7 +16,7 @@ const STOP_DEVICE: [&str; 3] = ["systemctl", "stop", "corosync-qdevice"];
 /// The inputs of the rules, apart from the votes.
 #[derive(Debug, Clone, Copy)]
 #[allow(clippy::struct_excessive_bools, reason = "they occur in any combination")]
-struct Seen {
+struct Observations {
     peer: Peer,
     /// This node has been a full member together with its peer, and neither has been the last node since.
     may_vote: bool,
@@ -42,14 +42,15 @@ enum Change {
     ExpectAllVotes,
 }
 
-fn decide(votes: &Votes, seen: Seen) -> Option<Change> {
+fn decide(votes: &Votes, seen: Observations) -> Option<Change> {
     let (has_two, is_alone) = (votes.own > 1, votes.peers.is_none());
     // A node that is alone and lacks `may_vote` may have seen an active peer only briefly, so it can't trust that the
     // peer is down. A node with `may_vote` keeps the witness for as long as the peer is a member: with four votes, the
     // node would briefly lose quorum when the peer leaves.
     let knows_peer = is_alone == seen.may_vote;
     let is_peer_down = seen.peer == Peer::Down && votes.peers.is_none_or(|peers| peers == 1) && knows_peer;
-    let is_peer_back = seen.peer == Peer::Joined || !is_alone && seen.peer == Peer::Unasked || votes.peers > Some(1);
+    let is_peer_back =
+        seen.peer == Peer::Joined || !is_alone && seen.peer == Peer::Unavailable || votes.peers > Some(1);
     let is_last = is_peer_down || is_alone && seen.was_last || seen.is_last && !is_peer_back;
     let wants_two = is_last || is_alone && seen.is_without_witness;
     match () {
@@ -68,22 +69,24 @@ fn decide(votes: &Votes, seen: Seen) -> Option<Change> {
 /// Applies the changes that are due. Returns whether the state is settled: the next adjustment can wait until the votes
 /// change, or for some seconds.
 pub(super) fn adjust(settings: &Settings, votes: &Votes, peer: Peer) -> Result<bool> {
-    let change = decide(votes, look(peer)?);
-    let Some(change) = change else { return Ok(peer == Peer::Unasked || votes.peers.is_none() || !exists(NO_VOTE)) };
+    let change = decide(votes, query(peer)?);
+    let Some(change) = change else {
+        return Ok(peer == Peer::Unavailable || votes.peers.is_none() || !exists(NO_VOTE));
+    };
     apply(settings, change)?;
-    if let (Change::TakeSecondVote, Some(votes)) = (change, look_at_votes()) {
-        let next = decide(&votes, look(Peer::look(settings))?).filter(|next| *next != Change::TakeSecondVote);
+    if let (Change::TakeSecondVote, Some(votes)) = (change, query_votes()) {
+        let next = decide(&votes, query(Peer::query(settings))?).filter(|next| *next != Change::TakeSecondVote);
         next.map_or(Ok(()), |next| apply(settings, next))?;
     }
     Ok(false)
 }
 
-fn look(peer: Peer) -> Result<Seen> {
+fn query(peer: Peer) -> Result<Observations> {
     // Corosync lists each node that has been a member since it started.
     if exists(WAS_LAST_NODE) && run(&["corosync-cmapctl", "runtime.members."])?.matches(".status ").count() > 1 {
         remove(WAS_LAST_NODE)?;
     }
-    Ok(Seen {
+    Ok(Observations {
         peer,
         may_vote: !exists(NO_VOTE),
         is_last: exists(LAST_NODE),
@@ -97,7 +100,10 @@ fn apply(settings: &Settings, change: Change) -> Result<()> {
         Change::TakeSecondVote => {
             run(&["corosync-quorumtool", "-v", "2"])?;
             run(&STOP_DEVICE)?;
-            say(&format!("this node has taken the vote of {}, and no longer needs the witness", settings.peer));
+            print_message(&format!(
+                "this node has taken the vote of {}, and no longer needs the witness",
+                settings.peer
+            ));
         }
         Change::RecordLastNode => {
             create(LAST_NODE).and_then(|()| remove(WAS_LAST_NODE)).and_then(|()| create(NO_VOTE))?;
@@ -109,7 +115,7 @@ fn apply(settings: &Settings, change: Change) -> Result<()> {
             // in between.
             run(&["corosync-cmapctl", "-s", "quorum.hapair_reset", "u64", &uptime()?.to_string()])?;
             run(&CANCEL_WAIT)?;
-            say(&format!("this node has returned the vote of {}", settings.peer));
+            print_message(&format!("this node has returned the vote of {}", settings.peer));
         }
         Change::AskWitness => {
             remove(NO_VOTE)?;
@@ -125,9 +131,9 @@ fn apply(settings: &Settings, change: Change) -> Result<()> {
 mod tests {
     use super::*;
 
-    const MEMBER: Seen =
-        Seen { peer: Peer::Joined, may_vote: true, is_last: false, was_last: false, is_without_witness: false };
-    const BOOTED: Seen = Seen { peer: Peer::Unasked, may_vote: false, ..MEMBER };
+    const MEMBER: Observations =
+        Observations { peer: Peer::Joined, may_vote: true, is_last: false, was_last: false, is_without_witness: false };
+    const BOOTED: Observations = Observations { peer: Peer::Unavailable, may_vote: false, ..MEMBER };
 
     fn votes(own: u32, peers: Option<u32>) -> Votes {
         Votes { own, peers, expected: ALL_VOTES, ..Votes::default() }
@@ -136,14 +142,17 @@ mod tests {
     #[test]
     fn a_survivor_takes_the_vote_of_a_peer_that_is_down_and_returns_it_before_the_peer_may_vote() {
         assert_eq!(decide(&votes(1, Some(1)), MEMBER), None);
-        assert_eq!(decide(&votes(1, None), Seen { peer: Peer::Unknown, ..MEMBER }), None);
-        let survivor = Seen { peer: Peer::Down, ..MEMBER };
+        assert_eq!(decide(&votes(1, None), Observations { peer: Peer::Unknown, ..MEMBER }), None);
+        let survivor = Observations { peer: Peer::Down, ..MEMBER };
         assert_eq!(decide(&votes(1, Some(1)), survivor), None);
         assert_eq!(decide(&votes(1, None), survivor), Some(Change::TakeSecondVote));
         assert_eq!(decide(&votes(2, None), survivor), Some(Change::RecordLastNode));
-        assert_eq!(decide(&votes(2, Some(1)), Seen { is_last: true, ..survivor }), None);
-        assert_eq!(decide(&votes(2, Some(1)), Seen { is_last: true, ..MEMBER }), Some(Change::ReturnSecondVote));
-        let returned = Seen { may_vote: false, ..MEMBER };
+        assert_eq!(decide(&votes(2, Some(1)), Observations { is_last: true, ..survivor }), None);
+        assert_eq!(
+            decide(&votes(2, Some(1)), Observations { is_last: true, ..MEMBER }),
+            Some(Change::ReturnSecondVote)
+        );
+        let returned = Observations { may_vote: false, ..MEMBER };
         assert_eq!(decide(&votes(1, Some(2)), returned), None);
         assert_eq!(decide(&votes(1, Some(2)), MEMBER), Some(Change::StopAsking));
         assert_eq!(decide(&votes(1, Some(1)), returned), Some(Change::AskWitness));
@@ -151,8 +160,11 @@ mod tests {
 
     #[test]
     fn a_vote_that_was_taken_while_the_peer_joined_is_returned() {
-        assert_eq!(decide(&votes(2, None), Seen { peer: Peer::Unknown, ..MEMBER }), Some(Change::ReturnSecondVote));
-        let glimpse = Seen { peer: Peer::Down, ..BOOTED };
+        assert_eq!(
+            decide(&votes(2, None), Observations { peer: Peer::Unknown, ..MEMBER }),
+            Some(Change::ReturnSecondVote)
+        );
+        let glimpse = Observations { peer: Peer::Down, ..BOOTED };
         assert_eq!(decide(&votes(1, None), glimpse), None);
         assert_eq!(decide(&votes(2, None), glimpse), Some(Change::ReturnSecondVote));
     }
@@ -160,16 +172,19 @@ mod tests {
     #[test]
     fn only_the_last_node_starts_alone() {
         assert_eq!(decide(&votes(1, None), BOOTED), None);
-        assert_eq!(decide(&votes(1, None), Seen { was_last: true, ..BOOTED }), Some(Change::TakeSecondVote));
-        assert_eq!(decide(&votes(2, Some(1)), Seen { is_last: true, ..BOOTED }), Some(Change::ReturnSecondVote));
+        assert_eq!(decide(&votes(1, None), Observations { was_last: true, ..BOOTED }), Some(Change::TakeSecondVote));
+        assert_eq!(
+            decide(&votes(2, Some(1)), Observations { is_last: true, ..BOOTED }),
+            Some(Change::ReturnSecondVote)
+        );
         // After `hapair recover alone`.
-        let granted = Seen { peer: Peer::Down, is_last: true, ..BOOTED };
+        let granted = Observations { peer: Peer::Down, is_last: true, ..BOOTED };
         assert_eq!(decide(&votes(1, None), granted), Some(Change::TakeSecondVote));
     }
 
     #[test]
     fn without_the_witness_a_node_takes_the_vote_before_its_peer_is_fenced() {
-        let lost = Seen { peer: Peer::Unknown, is_without_witness: true, ..MEMBER };
+        let lost = Observations { peer: Peer::Unknown, is_without_witness: true, ..MEMBER };
         assert_eq!(decide(&votes(1, None), lost), Some(Change::TakeSecondVote));
         assert_eq!(decide(&votes(2, None), lost), None);
         assert_eq!(decide(&votes(2, Some(2)), lost), Some(Change::ReturnSecondVote));

@@ -8,13 +8,13 @@ use std::fs;
 
 use anyhow::{Context as _, Result};
 
-use super::{Peer, exists, peer_has, remove, say};
+use super::{Peer, exists, peer_has, print_message, remove};
 use crate::features::witness::status::Connection;
 use crate::node::process::{Process, run};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::fencing::object::WATCHDOG;
 use crate::pair::health::cluster_view;
-use crate::pair::quorum::{CHANGES, Fencing, LAST_NODE, NO_VOTE, Settings, WITHOUT_WITNESS};
+use crate::pair::quorum::{CHANGE_ID_PREFIX, Fencing, LAST_NODE, NO_VOTE, Settings, WITHOUT_WITNESS};
 
 /// Seconds for which the witness has to be gone, or back, before the fencing is changed.
 const STEADY: u64 = 10;
@@ -39,7 +39,7 @@ pub(super) fn is_confirmed() -> bool {
 }
 
 fn changes_of(node: &str) -> String {
-    format!("//instance_attributes[starts-with(@id,'{CHANGES}-{node}')]")
+    format!("//instance_attributes[starts-with(@id,'{CHANGE_ID_PREFIX}-{node}')]")
 }
 
 fn delete(path: &str) -> Result<()> {
@@ -72,7 +72,7 @@ impl WithoutWitness {
             return Ok(());
         }
         self.is_clean = false;
-        let delayed = &devices[usize::from(!has_head_start(settings)?)];
+        let delayed = &devices[usize::from(!is_favoured_by_delay(settings)?)];
         let decisive = if fencing.has_watchdog { WATCHDOG } else { delayed };
         let path = format!("//primitive[@id='{decisive}']{}", changes_of(&own));
         if *delayed != self.delayed || !is_confirmed() {
@@ -83,14 +83,16 @@ impl WithoutWitness {
         }
         if !exists(WITHOUT_WITNESS) && peer_has(settings, &path) {
             fs::write(WITHOUT_WITNESS, path)?;
-            say("the witness does not answer: until it does, the nodes fence each other by their devices alone");
+            print_message(
+                "the witness does not answer: until it does, the nodes fence each other by their devices alone",
+            );
         }
         Ok(())
     }
 }
 
 /// Whether the fencing delay favours this node: it runs more VMs than its peer, or as many and is the first node.
-fn has_head_start(settings: &Settings) -> Result<bool> {
+fn is_favoured_by_delay(settings: &Settings) -> Result<bool> {
     let view = cluster_view(&Process::new(CRM_MON).output()).ok().context("the cluster does not answer")?;
     let count = |node: &String| view.resources.iter().filter(|it| it.is_vm() && it.nodes.contains(node)).count();
     Ok((count(&settings.node), settings.is_first) > (count(&settings.peer), false))
@@ -100,7 +102,7 @@ fn has_head_start(settings: &Settings) -> Result<bool> {
 /// device may take.
 fn changes(own: &str, fencing: &Fencing, delayed: &str) -> String {
     let change = |device: &str, values: &[(&str, String)]| {
-        let id = format!("{CHANGES}-{own}{device}");
+        let id = format!("{CHANGE_ID_PREFIX}-{own}{device}");
         let pair =
             |(name, value): &(&str, String)| format!(r#"<nvpair id="{id}-{name}-own" name="{name}" value="{value}"/>"#);
         let pairs: String = values.iter().map(pair).collect();

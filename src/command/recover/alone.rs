@@ -2,9 +2,9 @@
 
 use super::Proposal;
 use crate::answers::Answers;
-use crate::judge::status::ClusterStatus;
-use crate::node::{At, Lost, Node};
-use crate::pair::drbd::mirror::Mirror;
+use crate::diagnosis::status::ClusterStatus;
+use crate::node::{At, Node, TransportError};
+use crate::pair::drbd::mirror::{Mirror, Replica};
 use crate::plan::recover::alone;
 use crate::run::failure::{Failure, refused, unreachable};
 
@@ -51,8 +51,10 @@ pub(super) fn propose(answers: &Answers, status: &ClusterStatus, survivor: &Node
         format!("If {gone} kept running after {name} went down, the VMs start without what they wrote in that time."),
     ];
     let summary = vec![format!("{name} runs alone. When {gone} is back, it catches up before it runs any VM.")];
+    let is_running = status.view.as_ref().is_some_and(|view| view.dc.is_some() && view.quorum && !view.maintenance)
+        && usable.iter().all(|mirror| mirror.on(at).is_some_and(Replica::is_up));
     Ok(Proposal {
-        steps: vec![alone::step(answers, at, &usable)],
+        steps: vec![alone::step(answers, at, &usable, is_running)],
         partial: !left_out.is_empty(),
         preview: [preview, left_out.clone()].concat(),
         summary: [summary, left_out].concat(),
@@ -63,9 +65,11 @@ fn sign_of_life(status: &ClusterStatus, name: &str, at: At) -> Option<String> {
     let member = status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.online);
     let sign = match &status.nodes[at] {
         Ok(_) => "it answers over SSH",
-        Err(Lost::Unreachable(_)) if status.mirrors.iter().any(Mirror::connected) => "DRBD is connected to it",
-        Err(Lost::Unreachable(_)) if member => "it is a member of the cluster",
-        Err(Lost::Unreachable(_)) => return None,
+        Err(TransportError::Unreachable(_)) if status.mirrors.iter().any(Mirror::connected) => {
+            "DRBD is connected to it"
+        }
+        Err(TransportError::Unreachable(_)) if member => "it is a member of the cluster",
+        Err(TransportError::Unreachable(_)) => return None,
         Err(other) => return Some(format!("a machine answers at its address, and {other}")),
     };
     Some(sign.to_owned())

@@ -4,11 +4,11 @@ use anyhow::Result;
 use serde_json::json;
 
 use crate::command::operation::{Operation, Options, Runner};
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit::WrongUsage;
-use crate::judge::status::ClusterStatus;
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 /// Clears the failures, and returns the exit code.
@@ -17,11 +17,11 @@ use crate::run::setup::Setup;
 /// Exit code 2 for an unknown resource, 4 if the cluster does not respond, 7 if the lock is held.
 pub fn run(setup: &Setup, resource: &str, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::begin(setup, &format!("recover retry {resource}"), options)?;
-    let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
-    let (status, _) = ClusterStatus::quick_look(&setup.answers, &session.pair, None);
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Either)?;
+    let (status, _) = ClusterStatus::quick_query(&setup.answers, &session.pair, None);
     let silent = || refused(None, "the cluster does not answer".to_owned(), "`hapair status` says what to do");
     let (at, view) = status.cluster().ok_or_else(silent)?;
-    let is_known = view.resources.iter().any(|it| it.id == resource || it.top() == resource)
+    let is_known = view.resources.iter().any(|it| it.id == resource || it.top_level_id() == resource)
         || view.failures.iter().any(|failure| failure.resource == resource);
     if !is_known {
         return Err(WrongUsage(format!(

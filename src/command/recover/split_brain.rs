@@ -2,8 +2,8 @@
 
 use super::Proposal;
 use crate::answers::{Answers, Layout, Start};
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit::WrongUsage;
-use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::pair::drbd::DiskState;
 use crate::pair::drbd::mirror::{Mirror, Replica, Volume};

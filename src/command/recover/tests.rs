@@ -2,10 +2,10 @@ use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 
 use super::*;
-use crate::judge::status::tests::per_vm::{LONE, Machine, WHOLE, answers, look};
-use crate::judge::status::tests::{self as shared, view};
-use crate::node::scripted::{Scripted, fails, says};
-use crate::node::{Cmd, Effect, Lost, Node, Pair};
+use crate::diagnosis::status::tests::per_vm::{HEALTHY, Machine, WITHOUT_PEER, answers, query};
+use crate::diagnosis::status::tests::{self as shared, view};
+use crate::node::scripted::{Scripted, fails, succeeds};
+use crate::node::{Cmd, Effect, Node, Pair, TransportError};
 use crate::plan::PlannedAction;
 use crate::run::cancel::Cancel;
 use crate::run::setup::GlobalOptions;
@@ -24,22 +24,22 @@ fn survivor(state: &str, objection: &'static str) -> Arc<Scripted> {
         let mut done = done.lock().unwrap();
         Ok(match function(cmd) {
             None => machine.answer(cmd),
-            Some("objection") => says(objection),
+            Some("objection") => succeeds(objection),
             Some(check) if cmd.effect == Effect::Read => fails(i32::from(!done.contains(check)), ""),
             Some(action) => {
                 done.insert(format!("{action}_done"));
-                says("")
+                succeeds("")
             }
         })
     }))
 }
 
-fn silent(why: Lost) -> Arc<Scripted> {
+fn silent(why: TransportError) -> Arc<Scripted> {
     Arc::new(Scripted::new(move |_| Err(why.clone())))
 }
 
 fn off() -> Arc<Scripted> {
-    silent(Lost::Unreachable("no route".into()))
+    silent(TransportError::Unreachable("no route".into()))
 }
 
 fn writes(node: &Scripted) -> Vec<Cmd> {
@@ -69,32 +69,42 @@ fn recover_alone(nodes: &[Arc<Scripted>; 2], name: &str, confirm: &str) -> Resul
 fn either_node_recovers_alone_and_a_second_run_changes_nothing() {
     for (at, name, gone) in [(At::First, "node1", "node2"), (At::Second, "node2", "node1")] {
         let mut nodes = [off(), off()];
-        nodes[at] = survivor(LONE, "");
+        nodes[at] = survivor(WITHOUT_PEER, "");
         assert_eq!(recover_alone(&nodes, name, gone).unwrap(), exit::DONE);
-        let written = writes(&nodes[at]);
-        let order =
-            "attach_copy start_cluster confirm_off end_hold ban_peer accept_copy admit grant_quorum start_resources";
-        assert_eq!(written.iter().filter_map(function).collect::<Vec<_>>().join(" "), order);
-        assert_eq!(written[0].argv[4], "claim");
+        let called = || writes(&nodes[at]).iter().filter_map(function).collect::<Vec<_>>().join(" ");
+        let order = "confirm_off ban_peer accept_copy admit start_resources";
+        assert_eq!(called(), order);
+        assert_eq!(writes(&nodes[at])[0].argv[4], "claim");
         assert_eq!(recover_alone(&nodes, name, gone).unwrap(), exit::DONE);
-        assert_eq!((writes(&nodes[at]), writes(&nodes[at.peer()])), (written, Vec::new()));
+        assert_eq!((called().as_str(), writes(&nodes[at.peer()])), (order, Vec::new()));
     }
+}
+
+#[test]
+fn a_survivor_without_quorum_gets_it_last() {
+    let view = crate::pair::cluster::ClusterView { quorum: false, nodes: Vec::new(), ..view() };
+    let status = query(&answers(), [Some(Machine::new(WITHOUT_PEER)), None], &view);
+    let node = Node { name: "node1".to_owned(), transport: survivor(WITHOUT_PEER, "") };
+    let calls = calls(&alone::propose(&answers(), &status, &node, At::First).unwrap());
+    let order =
+        "attach_copy start_cluster confirm_off end_hold ban_peer accept_copy admit grant_quorum start_resources";
+    assert_eq!(calls.iter().filter_map(|call| call.split(' ').nth(1)).collect::<Vec<_>>().join(" "), order);
 }
 
 #[test]
 fn a_refusal_gives_its_reason_and_changes_nothing() {
     for (nodes, name, reason) in [
-        ([survivor(LONE, ""), off()], "node3", "there is no node node3"),
-        ([survivor(LONE, ""), off()], "node2", "cannot be reached"),
-        ([survivor(LONE, ""), survivor(LONE, "")], "node1", "it answers over SSH"),
-        ([survivor(LONE, ""), silent(Lost::Auth("denied".into()))], "node1", "a machine answers"),
-        ([survivor(WHOLE, ""), off()], "node1", "DRBD is connected"),
-        ([survivor(LONE, "Outdated\n"), off()], "node1", "node1's copy of vm-vm01 is Outdated"),
+        ([survivor(WITHOUT_PEER, ""), off()], "node3", "there is no node node3"),
+        ([survivor(WITHOUT_PEER, ""), off()], "node2", "cannot be reached"),
+        ([survivor(WITHOUT_PEER, ""), survivor(WITHOUT_PEER, "")], "node1", "it answers over SSH"),
+        ([survivor(WITHOUT_PEER, ""), silent(TransportError::Auth("denied".into()))], "node1", "a machine answers"),
+        ([survivor(HEALTHY, ""), off()], "node1", "DRBD is connected"),
+        ([survivor(WITHOUT_PEER, "Outdated\n"), off()], "node1", "node1's copy of vm-vm01 is Outdated"),
     ] {
         let error = recover_alone(&nodes, name, "node2").unwrap_err().to_string();
         assert!(error.contains(reason) && nodes.iter().all(|node| writes(node).is_empty()), "{reason}: {error}");
     }
-    let nodes = [survivor(LONE, ""), off()];
+    let nodes = [survivor(WITHOUT_PEER, ""), off()];
     assert_eq!(recover_alone(&nodes, "node1", "node1").unwrap(), exit::USAGE);
     assert_eq!(writes(&nodes[0]), []);
 }
@@ -119,7 +129,7 @@ fn assert_in_order(proposal: &Proposal, wanted: &[&str]) {
 }
 
 fn keeping(keep: At, machines: [Machine; 2]) -> Result<Proposal, Failure> {
-    split_brain::propose(&answers(), &look(&answers(), machines.map(Some), &view()), None, keep)
+    split_brain::propose(&answers(), &query(&answers(), machines.map(Some), &view()), None, keep)
 }
 
 #[test]
@@ -144,12 +154,12 @@ fn a_kept_copy_without_changes_still_wins() {
 
 #[test]
 fn a_resync_that_has_begun_is_finished_in_the_same_direction() {
-    let begun = || [WHOLE; 2].map(|state| Machine { notes: "split-brain-vm-vm01 node2\n", ..Machine::new(state) });
+    let begun = || [HEALTHY; 2].map(|state| Machine { notes: "split-brain-vm-vm01 node2\n", ..Machine::new(state) });
     let proposal = keeping(At::Second, begun()).unwrap();
     assert_in_order(&proposal, &["node2 resync vm-vm01", "node1 finish vm-vm01", "node2 finish vm-vm01"]);
     assert!(!calls(&proposal).iter().any(|call| call.contains("discard") || call.contains("stop_vm")));
     assert_eq!(keeping(At::First, begun()).unwrap_err().next, "finish it with --keep node2");
-    assert_eq!(keeping(At::First, [WHOLE; 2].map(Machine::new)).unwrap_err().what, "no mirror has a split brain");
+    assert_eq!(keeping(At::First, [HEALTHY; 2].map(Machine::new)).unwrap_err().what, "no mirror has a split brain");
     assert!(split_brain::check_vm(&answers(), Some("other")).is_err());
 }
 
@@ -161,7 +171,7 @@ fn a_shared_file_system_is_unmounted_by_whatever_mounted_it() {
         answers.storage.start = start;
         let state = "version: 8.4.11\n 0: cs:StandAlone ro:Primary/Unknown ds:UpToDate/DUnknown C\n oos:8";
         let nodes = ["A1", "B1"].map(|id| Ok(shared::node(&format!("{state}\n=== gi\n{id}:10:0:0\n"), shared::MOUNTS)));
-        split_brain::propose(&answers, &ClusterStatus::judge(&answers, nodes), None, At::Second).unwrap()
+        split_brain::propose(&answers, &ClusterStatus::evaluate(&answers, nodes), None, At::Second).unwrap()
     };
     let (stop, discard) = ("node2 stop_vm hapair-recover-stop-vm01 vm01", "node1 discard r0");
     let ban = "node2 ban hapair-recover-ban-drbd-r0-clone drbd-r0-clone node1 Promoted";

@@ -6,13 +6,13 @@ use anyhow::Result;
 use console::Term;
 use dialoguer::Password;
 
-use super::typed;
+use super::read_line;
 use crate::answers::{Bmc, FencingMethod, edit};
-use crate::command::say;
+use crate::command::print_message;
 use crate::exit::WrongUsage;
 use crate::node::{At, Pair};
 use crate::pair::fencing::login::{self, Login};
-use crate::run::config::Beside;
+use crate::run::config::CompanionFile;
 use crate::run::failure::{refused, unreachable};
 use crate::run::setup::Setup;
 
@@ -34,7 +34,7 @@ pub struct NewBmc {
 /// settings.
 fn find(setup: &Setup, at: At) -> Option<(String, String, &Bmc)> {
     let (method, name) = (&setup.answers.fencing.method, setup.answers.names()[at]);
-    method.single().iter().enumerate().find_map(|(index, level)| match (method, level) {
+    method.individual_methods().iter().enumerate().find_map(|(index, level)| match (method, level) {
         (FencingMethod::Ipmi { nodes }, _) => Some(("fencing".to_owned(), format!("fence-{name}"), &nodes[at])),
         (_, FencingMethod::Ipmi { nodes }) => {
             Some((format!("fencing.levels[{index}]"), format!("fence-{}-{name}", index + 1), &nodes[at]))
@@ -67,10 +67,10 @@ impl NewBmc {
     }
 
     /// Prompts for the settings. Returns them together with the password, which is to be stored in `password_file`.
-    fn ask(old: &Bmc, password_file: String) -> Result<(Self, Beside)> {
+    fn ask(old: &Bmc, password_file: String) -> Result<(Self, CompanionFile)> {
         let ask = |what: &str, old: &str| {
-            say(&format!("{what} of the new BMC (now {old}):"));
-            typed().map(Some)
+            print_message(&format!("{what} of the new BMC (now {old}):"));
+            read_line().map(Some)
         };
         let (address, user) = (ask("Address", &old.address)?, ask("User", &old.user)?);
         let password = Password::new().with_prompt("Its password").report(false).interact_on(&Term::stderr())?;
@@ -80,7 +80,7 @@ impl NewBmc {
 
 /// Makes sure that the peer can log in to the node's BMC. On a terminal, prompts for new settings until the login
 /// works. Returns the answers with the working settings, and whether these are new to the cluster.
-pub(super) fn settle(mut next: Setup, pair: &Pair, at: At, may_ask: bool) -> Result<(Setup, bool)> {
+pub(super) fn ensure_login(mut next: Setup, pair: &Pair, at: At, may_ask: bool) -> Result<(Setup, bool)> {
     let (name, peer) = (&pair.at(at).name, pair.at(at.peer()));
     loop {
         let Some((_, device, bmc)) = find(&next, at) else { return Ok((next, false)) };
@@ -89,7 +89,7 @@ pub(super) fn settle(mut next: Setup, pair: &Pair, at: At, may_ask: bool) -> Res
             let read = login::read(&bmc.address, &bmc.user, bmc.password.reveal(), privilege, device);
             peer.exec(&read).map_err(|lost| unreachable(&peer.name, &lost))
         };
-        let Login::Fails(what, advice) = login::judge(&test("")?, &bmc.address, &bmc.user, name) else {
+        let Login::Fails(what, advice) = login::evaluate(&test("")?, &bmc.address, &bmc.user, name) else {
             let is_new = test(&device)?.line() != "trusted";
             return Ok((next, is_new));
         };
@@ -101,7 +101,7 @@ pub(super) fn settle(mut next: Setup, pair: &Pair, at: At, may_ask: bool) -> Res
             )
             .into());
         }
-        say(&format!("{what}."));
+        print_message(&format!("{what}."));
         let password_file = format!("{}-bmc-{name}-{}", next.answers.cluster, jiff::Timestamp::now().as_second());
         let (new, password) = NewBmc::ask(bmc, password_file)?;
         next = next.edited(&new.apply(&next, at, next.text()?)?, Some(&password))?;

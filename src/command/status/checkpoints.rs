@@ -32,7 +32,7 @@ impl Checkpoint {
 
     /// The state with its timestamp formatted for display.
     pub fn words(&self) -> String {
-        self.state.split(' ').map(crate::time::reword).collect::<Vec<_>>().join(" ")
+        self.state.split(' ').map(crate::time::reformat).collect::<Vec<_>>().join(" ")
     }
 }
 

@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::node::Pair;
 use crate::pair::facts::Depth;
 use crate::plan::action::State;
-use crate::run::engine::Judged;
+use crate::run::engine::EvaluatedAction;
 use crate::run::session::Session;
 use crate::run::setup::Setup;
 
@@ -30,7 +30,7 @@ impl Drift {
     }
 
     /// Compares both nodes with the whole plan.
-    pub fn look(setup: &Setup, pair: &Pair) -> Self {
+    pub fn query(setup: &Setup, pair: &Pair) -> Self {
         Self::found(setup, pair).unwrap_or_else(|error| Drift::NotLooked(format!("{error:#}")))
     }
 
@@ -38,10 +38,10 @@ impl Drift {
         if setup.keys()?.is_none() {
             return Ok(Drift::NotLooked("nothing was installed from here, so the secrets are unknown".to_owned()));
         }
-        let session = Session::to_look(setup, pair.clone(), Depth::Plan)?;
+        let session = Session::for_query(setup, pair.clone(), Depth::Plan)?;
         let plan = session.plan()?;
         let mut found = Vec::new();
-        for Judged { step, action, at, state } in session.judge(&plan)? {
+        for EvaluatedAction { step, action, at, state } in session.evaluate(&plan)? {
             let what = match state {
                 State::Drift(change) => change.summary,
                 State::Refused(refusal) => refusal.what,

@@ -1,21 +1,21 @@
 //! Formats the resource usage of guests and nodes.
 
 use crate::pair::device::bytes;
-use crate::pair::metrics::{Pool, whole};
+use crate::pair::metrics::{Pool, round_to_u64};
 
 /// Formats a fraction between 0 and 1 as a percentage.
 pub fn percent(share: f64) -> String {
-    format!("{} %", whole(share * 100.0))
+    format!("{} %", round_to_u64(share * 100.0))
 }
 
 /// Formats a number of bytes.
 pub fn size(number: f64) -> String {
-    bytes(whole(number))
+    bytes(round_to_u64(number))
 }
 
 /// Formats a rate in bytes per second.
 pub fn rate(number: f64) -> String {
-    if number < 1024.0 { format!("{} B/s", whole(number)) } else { format!("{}/s", size(number)) }
+    if number < 1024.0 { format!("{} B/s", round_to_u64(number)) } else { format!("{}/s", size(number)) }
 }
 
 /// `40 GiB used, 60 GiB free; full in 12 days at this rate`

@@ -2,17 +2,17 @@
 
 use serde_json::{Value, json};
 
-use super::Shown;
+use super::StatusReport;
 use crate::answers::Answers;
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::node::NodeStatus;
 use crate::features;
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::node::NodeStatus;
-use crate::node::{At, Lost};
+use crate::node::{At, TransportError};
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::Device;
 use crate::pair::drbd::mirror::Mirror;
 
-pub(super) fn render(shown: &Shown<'_>) -> Value {
+pub(super) fn render(shown: &StatusReport<'_>) -> Value {
     let status = &shown.status;
     let answers = &shown.setup.answers;
     let nodes: Vec<Value> =
@@ -33,13 +33,13 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
         "backup_copy": status.backup_copy,
         "drift": shown.drift,
         "under_way": status.under_way,
-        "troubles": status.troubles,
+        "troubles": status.problems,
         "notices": status.notices,
         "checkpoints": shown.checkpoints,
     })
 }
 
-fn of_node(answers: &Answers, name: &str, node: &Result<NodeStatus, Lost>) -> Value {
+fn of_node(answers: &Answers, name: &str, node: &Result<NodeStatus, TransportError>) -> Value {
     let mut fields = match node {
         Err(why) => json!({"name": name, "reachable": false, "why": why.to_string()}),
         Ok(node) => json!({
@@ -110,7 +110,7 @@ fn of_view(view: &ClusterView) -> Value {
         "dc": view.dc,
         "quorum": view.quorum,
         "maintenance": view.maintenance,
-        "nodes": view.nodes.iter().map(|node| json!({"name": node.name, "state": node.word()})).collect::<Vec<_>>(),
+        "nodes": view.nodes.iter().map(|node| json!({"name": node.name, "state": node.state_label()})).collect::<Vec<_>>(),
         "resources": view.resources.iter().map(|resource| json!({
             "id": resource.id, "role": resource.role, "nodes": resource.nodes,
         })).collect::<Vec<_>>(),

@@ -10,9 +10,9 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::node::NodeStatus;
-use crate::node::{At, Cmd, Lost, Pair};
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::node::NodeStatus;
+use crate::node::{At, Cmd, Pair, TransportError};
 use crate::run::setup::Setup;
 
 /// The shortest pause between two pings, and the shortest time after which a ping is late.
@@ -27,26 +27,26 @@ const OVERLOADED_PING: Duration = Duration::from_secs(30);
 const RETRY: Duration = Duration::from_secs(2);
 const RETRIES: usize = 5;
 /// How long a query waits for a lost node to reconnect.
-const GLANCE: Duration = Duration::from_millis(500);
+const RECONNECT_WAIT: Duration = Duration::from_millis(500);
 
 /// The connections to both nodes of one setup.
 pub struct Monitor {
     setup: Arc<Setup>,
     nodes: [Mutex<Connection>; 2],
     /// What each node has last reported.
-    reports: Mutex<[Option<Result<NodeStatus, Lost>>; 2]>,
+    reports: Mutex<[Option<Result<NodeStatus, TransportError>>; 2]>,
 }
 
 type OnLoss<'a> = dyn Fn(ClusterStatus) + Sync + 'a;
 
 enum Connection {
     New,
-    Up(Kept),
+    Up(OpenConnection),
     /// The cause of the loss, and the reconnection attempt if one is in progress.
-    Down(Lost, Option<Receiver<Result<Pair, Lost>>>),
+    Down(TransportError, Option<Receiver<Result<Pair, TransportError>>>),
 }
 
-struct Kept {
+struct OpenConnection {
     pair: Arc<Pair>,
     /// The time after which a ping is late.
     patience: Duration,
@@ -61,13 +61,13 @@ impl Monitor {
 
     /// Like [`ClusterStatus::look`]. If a node is lost during the query, `on_loss` is called at once, as in
     /// [`Monitor::ping`].
-    pub fn look(&self, on_loss: &OnLoss<'_>) -> ClusterStatus {
+    pub fn query(&self, on_loss: &OnLoss<'_>) -> ClusterStatus {
         let nodes = At::both(|at| {
-            let result = self.look_at(at);
+            let result = self.query_node(at);
             self.report(at, result.clone(), on_loss);
             result
         });
-        ClusterStatus::judge(&self.setup.answers, nodes)
+        ClusterStatus::evaluate(&self.setup.answers, nodes)
     }
 
     /// Pings the nodes that are due. If a node has just been lost, `on_loss` receives a status made of that loss and
@@ -84,12 +84,12 @@ impl Monitor {
         });
     }
 
-    fn report(&self, at: At, result: Result<NodeStatus, Lost>, on_loss: &OnLoss<'_>) {
+    fn report(&self, at: At, result: Result<NodeStatus, TransportError>, on_loss: &OnLoss<'_>) {
         let mut reports = self.reports.lock().unwrap_or_else(PoisonError::into_inner);
         let is_loss = result.is_err() && matches!(reports[at], Some(Ok(_)));
         reports[at] = Some(result);
         if is_loss && let [Some(first), Some(second)] = reports.clone() {
-            on_loss(ClusterStatus::judge(&self.setup.answers, [first, second]));
+            on_loss(ClusterStatus::evaluate(&self.setup.answers, [first, second]));
         }
     }
 
@@ -97,10 +97,10 @@ impl Monitor {
         self.nodes[at].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn look_at(&self, at: At) -> Result<NodeStatus, Lost> {
+    fn query_node(&self, at: At) -> Result<NodeStatus, TransportError> {
         let mut connection = self.connection(at);
         let kept = match std::mem::replace(&mut *connection, Connection::New) {
-            Connection::New => connect(&self.setup, at).map(Kept::new),
+            Connection::New => connect(&self.setup, at).map(OpenConnection::new),
             Connection::Up(kept) => Ok(kept),
             Connection::Down(lost, attempt) => {
                 let attempt = attempt.unwrap_or_else(|| {
@@ -108,14 +108,14 @@ impl Monitor {
                     in_background(sender, move || connect(&setup, at));
                     receiver
                 });
-                let Ok(result) = attempt.recv_timeout(GLANCE) else {
+                let Ok(result) = attempt.recv_timeout(RECONNECT_WAIT) else {
                     *connection = Connection::Down(lost.clone(), Some(attempt));
                     return Err(lost);
                 };
-                result.map(Kept::new)
+                result.map(OpenConnection::new)
             }
         };
-        let (next, result) = match kept.and_then(|mut kept| Ok((kept.look(&self.setup, at)?, kept))) {
+        let (next, result) = match kept.and_then(|mut kept| Ok((kept.query(&self.setup, at)?, kept))) {
             Ok((status, kept)) => (Connection::Up(kept), Ok(status)),
             Err(lost) => (Connection::Down(lost.clone(), None), Err(lost)),
         };
@@ -124,14 +124,14 @@ impl Monitor {
     }
 }
 
-impl Kept {
+impl OpenConnection {
     fn new(pair: Pair) -> Self {
         Self { pair: Arc::new(pair), patience: PING, pinged: Instant::now() }
     }
 
-    fn look(&mut self, setup: &Arc<Setup>, at: At) -> Result<NodeStatus, Lost> {
+    fn query(&mut self, setup: &Arc<Setup>, at: At) -> Result<NodeStatus, TransportError> {
         let ((sender, receiver), own, pair) = (channel(), Arc::clone(setup), Arc::clone(&self.pair));
-        in_background(sender, move || NodeStatus::look(&own.answers, &pair, at));
+        in_background(sender, move || NodeStatus::query(&own.answers, &pair, at));
         loop {
             if let Ok(result) = receiver.recv_timeout(PING / 4) {
                 self.pinged = Instant::now();
@@ -141,7 +141,7 @@ impl Kept {
         }
     }
 
-    fn ping_if_due(&mut self, setup: &Arc<Setup>, at: At) -> Result<(), Lost> {
+    fn ping_if_due(&mut self, setup: &Arc<Setup>, at: At) -> Result<(), TransportError> {
         if self.pinged.elapsed() < self.patience.min(SLOW_PING) {
             return Ok(());
         }
@@ -155,8 +155,8 @@ impl Kept {
         let early = receiver.recv_timeout(self.patience).ok().or_else(|| (0..RETRIES).find_map(retry));
         drop(sender);
         // This wait is bounded, because each attempt has its own timeout.
-        let result =
-            early.unwrap_or_else(|| receiver.recv().unwrap_or_else(|error| Err(Lost::Dropped(error.to_string()))));
+        let result = early
+            .unwrap_or_else(|| receiver.recv().unwrap_or_else(|error| Err(TransportError::Dropped(error.to_string()))));
         (self.patience, self.pinged) = (next_patience(self.patience, began.elapsed()), Instant::now());
         result
     }
@@ -174,13 +174,14 @@ fn in_background<T: Send + 'static>(sender: Sender<T>, work: impl FnOnce() -> T 
     std::thread::spawn(move || drop(sender.send(work())));
 }
 
-fn ping(pair: &Pair, at: At) -> Result<(), Lost> {
+fn ping(pair: &Pair, at: At) -> Result<(), TransportError> {
     pair.at(at).exec(&Cmd::read(["true"])).map(drop)
 }
 
 /// Opens new connections, and checks that the connection to the node `at` works.
-fn connect(setup: &Setup, at: At) -> Result<Pair, Lost> {
-    let pair = setup.connect_what_answers().map_err(|error| Lost::Unreachable(format!("{error:#}")))?;
+fn connect(setup: &Setup, at: At) -> Result<Pair, TransportError> {
+    let pair =
+        setup.connect_available_read_only().map_err(|error| TransportError::Unreachable(format!("{error:#}")))?;
     ping(&pair, at).map(|()| pair)
 }
 

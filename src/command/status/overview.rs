@@ -2,22 +2,22 @@
 
 use serde::Serialize;
 
-use super::{Drift, Shown, complete_advice, figures, text};
+use super::{Drift, StatusReport, complete_advice, figures, text};
 use crate::answers::Answers;
 use crate::answers::{Layout, Vm};
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::guest::GuestState;
+use crate::diagnosis::status::node::NodeStatus;
+use crate::diagnosis::status::notice::Notice;
+use crate::diagnosis::status::problem::Problem;
+use crate::diagnosis::status::proof::{FencingTestStatus, State};
+use crate::diagnosis::status::under_way::Activity;
+use crate::diagnosis::status::vm::{Downtime, VmStatus};
 use crate::features::{self, Feature};
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::guest::GuestState;
-use crate::judge::status::node::NodeStatus;
-use crate::judge::status::notice::Notice;
-use crate::judge::status::proof::{Proved, State};
-use crate::judge::status::trouble::Trouble;
-use crate::judge::status::under_way::Activity;
-use crate::judge::status::vm::{Downtime, VmStatus};
 use crate::node::At;
 use crate::pair::cluster::NodeView;
 use crate::pair::drbd::mirror::{Mirror, Replica};
-use crate::pair::metrics::{Usage, whole};
+use crate::pair::metrics::{Usage, round_to_u64};
 use crate::run::setup::Setup;
 
 /// If a statement holds for all VMs and there are more than this many, they are counted instead of named.
@@ -86,7 +86,7 @@ pub struct Overview {
     has_backup: bool,
     has_alerts: bool,
     under_way: Vec<Activity>,
-    problems: Vec<Problem>,
+    problems: Vec<ProblemOverview>,
     notices: Vec<Notice>,
     nodes: [NodeOverview; 2],
     links: Vec<Graded>,
@@ -106,8 +106,8 @@ pub struct Overview {
 }
 
 #[derive(Debug, Serialize)]
-struct Problem {
-    cause: Trouble,
+struct ProblemOverview {
+    cause: Problem,
     consequences: Vec<String>,
 }
 
@@ -152,11 +152,11 @@ pub(in crate::command) struct VmOverview {
 impl Overview {
     /// Builds the overview. Its verdict is the same as that of `hapair status --health`.
     pub fn new(setup: &Setup, mut status: ClusterStatus) -> Self {
-        status.excuse_passing_states();
+        status.separate_expected_problems();
         complete_advice(setup, &mut status, false);
-        let shown = Shown { setup, status, drift: Drift::NotLooked(String::new()), checkpoints: Vec::new() };
+        let shown = StatusReport { setup, status, drift: Drift::NotLooked(String::new()), checkpoints: Vec::new() };
         let (status, answers) = (&shown.status, &setup.answers);
-        let grade = if status.is_busy() && status.troubles.is_empty() {
+        let grade = if status.is_busy() && status.problems.is_empty() {
             Grade::Warning
         } else if status.nodes.iter().zip(&answers.nodes).any(|(it, node)| it.is_err() && !node.later)
             || status.view.is_none()
@@ -164,11 +164,14 @@ impl Overview {
         {
             Grade::Bad
         } else {
-            Grade::good_if(status.troubles.is_empty(), Grade::Warning)
+            Grade::good_if(status.problems.is_empty(), Grade::Warning)
         };
-        let problem = |cause: &Trouble| {
-            let follows = status.troubles.iter().filter(|trouble| trouble.because == Some(cause.as_cause()));
-            Problem { cause: cause.clone(), consequences: follows.map(|trouble| trouble.what.clone()).collect() }
+        let problem = |cause: &Problem| {
+            let follows = status.problems.iter().filter(|problem| problem.because == Some(cause.as_cause()));
+            ProblemOverview {
+                cause: cause.clone(),
+                consequences: follows.map(|problem| problem.what.clone()).collect(),
+            }
         };
         let vms = status.vms.iter().map(|vm| of_vm(status, answers.names(), answers.vm(&vm.name), vm));
         let mut nodes = At::BOTH.map(|at| of_node(status, answers.names()[at], at));
@@ -201,7 +204,9 @@ impl Overview {
             fencing_warnings: status.fencing.warning.iter().chain(&status.fencing.last_level).cloned().collect(),
             fencings: status.view.as_ref().map(|view| {
                 let events = view.fencings.iter();
-                events.map(|event| Grade::good_if(event.status == "success", Grade::Bad).with(event.words())).collect()
+                events
+                    .map(|event| Grade::good_if(event.status == "success", Grade::Bad).with(event.describe()))
+                    .collect()
             }),
             vms: vms.collect(),
             unplaced: status.vms.iter().filter(|vm| vm.node.is_none()).count(),
@@ -226,15 +231,16 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
     let member = member(status, name);
     let (state, detail) = match &status.nodes[at] {
         Err(lost) => {
-            let cluster = member.map(|node| format!("; in the cluster it is {}", node.word())).unwrap_or_default();
+            let cluster =
+                member.map(|node| format!("; in the cluster it is {}", node.state_label())).unwrap_or_default();
             (Grade::Bad.with("can't be reached"), format!("{name} {lost}{cluster}"))
         }
         Ok(node) => {
             let state = match member {
                 Some(node) if node.is_ready() => {
-                    Grade::good_if(!node.standby && !node.maintenance, Grade::Warning).with(node.word())
+                    Grade::good_if(!node.standby && !node.maintenance, Grade::Warning).with(node.state_label())
                 }
-                Some(node) => Grade::Bad.with(node.word()),
+                Some(node) => Grade::Bad.with(node.state_label()),
                 None => Grade::Bad.with("no cluster"),
             };
             (state, format!("hypervisor {}, load {}", node.hypervisor, node.load))
@@ -249,7 +255,7 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
     let sample = node.and_then(NodeStatus::sample).unwrap_or_default();
     let cpu = sample.node.map(|usage| Gauge {
         label: "Processor".to_owned(),
-        percent: whole(usage.cpu * 100.0),
+        percent: round_to_u64(usage.cpu * 100.0),
         text: format!("{} busy", figures::percent(usage.cpu)),
     });
     let pool = node.and_then(|node| node.pool).map(|room| {
@@ -284,7 +290,7 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
         obstacles: if is_alone || status.view.is_none() { Vec::new() } else { obstacles },
         fencing: status.fencing.proved.iter().find(|proved| proved.node == name).map_or_else(
             || Grade::Idle.with("unknown"),
-            |proved| Grade::good_if(proved.state == State::Proved, Grade::Warning).with(proved.words()),
+            |proved| Grade::good_if(proved.state == State::Proved, Grade::Warning).with(proved.describe()),
         ),
     }
 }
@@ -324,7 +330,7 @@ fn resync(mirror: &Mirror) -> Option<Gauge> {
 fn fencing(status: &ClusterStatus) -> Graded {
     let fencing = &status.fencing;
     let method = fencing.method;
-    let all = |state: State| fencing.proved.iter().all(|proved: &Proved| proved.state == state);
+    let all = |state: State| fencing.proved.iter().all(|proved: &FencingTestStatus| proved.state == state);
     match fencing.enabled {
         None => Grade::Idle.with("unknown"),
         Some(false) => Grade::Bad.with("switched off"),
@@ -375,7 +381,7 @@ pub(in crate::command) fn of_vm(
         ),
         backup: status.backups.iter().find(|it| it.vm == vm.name).map(|it| {
             let is_good = it.last.is_some() && it.failed.is_none() && !it.overdue;
-            Grade::good_if(is_good, if it.excluded { Grade::Idle } else { Grade::Warning }).with(it.words())
+            Grade::good_if(is_good, if it.excluded { Grade::Idle } else { Grade::Warning }).with(it.describe())
         }),
         backup_history: status.backups.iter().find(|it| it.vm == vm.name).and_then(|it| {
             let otherwise = if it.boot_failed.is_some() { Grade::Warning } else { Grade::Idle };
@@ -384,7 +390,7 @@ pub(in crate::command) fn of_vm(
         }),
         backup_copy: status.backup_copy.as_ref().map(|copy| {
             Grade::good_if(copy.complete.is_some() && copy.failed.is_none() && !copy.overdue, Grade::Warning)
-                .with(copy.words())
+                .with(copy.describe())
         }),
         pending: vm.pending.clone(),
         usage: host

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::Shown;
+use super::StatusReport;
 use crate::exit;
 use crate::features;
 use crate::node::At;
-use crate::pair::metrics::{Sample, whole};
+use crate::pair::metrics::{Sample, round_to_u64};
 
 const HELP: &[(&str, &str)] = &[
     ("healthy", "Whether hapair status finds nothing wrong."),
@@ -51,14 +51,14 @@ impl Gauges<'_> {
         let vms = sample.vms.iter().map(|(vm, usage)| (vm.as_str(), usage));
         for (vm, usage) in sample.node.iter().map(|usage| ("", usage)).chain(vms) {
             self.set("cpu_ratio", &[node, ("vm", vm)], format!("{:.3}", usage.cpu));
-            self.set("memory_used_bytes", &[node, ("vm", vm)], whole(usage.memory));
+            self.set("memory_used_bytes", &[node, ("vm", vm)], round_to_u64(usage.memory));
             for (name, direction, rate) in [
                 ("disk_bytes_per_second", "read", usage.read),
                 ("disk_bytes_per_second", "written", usage.written),
                 ("network_bytes_per_second", "received", usage.received),
                 ("network_bytes_per_second", "sent", usage.sent),
             ] {
-                self.set(name, &[node, ("vm", vm), ("direction", direction)], whole(rate));
+                self.set(name, &[node, ("vm", vm), ("direction", direction)], round_to_u64(rate));
             }
         }
         let Some(pool) = sample.pool else { return };
@@ -74,17 +74,17 @@ impl Gauges<'_> {
     }
 }
 
-pub(super) fn render(shown: &Shown<'_>) -> String {
+pub(super) fn render(shown: &StatusReport<'_>) -> String {
     let (status, answers) = (&shown.status, &shown.setup.answers);
     let mut gauges = Gauges { help: HELP.to_vec(), cluster: &answers.cluster, samples: BTreeMap::new() };
     gauges.flag("healthy", &[], shown.code() == exit::DONE);
     gauges.set("status_timestamp_seconds", &[], jiff::Timestamp::now().as_second());
     // Count duplicates, because two samples must not have the same labels.
-    let mut troubles: BTreeMap<_, usize> = BTreeMap::new();
-    for trouble in status.causes() {
-        *troubles.entry((trouble.kind.name(), trouble.node.as_deref(), trouble.resource.as_deref())).or_default() += 1;
+    let mut problems: BTreeMap<_, usize> = BTreeMap::new();
+    for problem in status.causes() {
+        *problems.entry((problem.kind.name(), problem.node.as_deref(), problem.resource.as_deref())).or_default() += 1;
     }
-    for ((name, node, resource), count) in troubles {
+    for ((name, node, resource), count) in problems {
         let labels = [("name", name), ("node", node.unwrap_or_default()), ("resource", resource.unwrap_or_default())];
         gauges.set("troubles", &labels, count);
     }

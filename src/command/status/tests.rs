@@ -1,15 +1,15 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::judge::status::node::NodeStatus;
-use crate::judge::status::tests::{CIB, GOOD, MOUNTS, answers, node, node_with, proved, view};
-use crate::node::scripted::{Scripted, says};
-use crate::node::{Cmd, Lost, Node, ReadOnly};
+use crate::diagnosis::status::node::NodeStatus;
+use crate::diagnosis::status::tests::{CIB, GOOD, MOUNTS, answers, node, node_with, proved, view};
+use crate::node::scripted::{Scripted, succeeds};
+use crate::node::{Cmd, Node, ReadOnly, TransportError};
 use crate::run::setup::GlobalOptions;
 
 const EVERYTHING: Options = Options { format: Format::Text, watch: None, health_only: false };
 
-fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>> {
+fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<StatusReport<'a>> {
     let mut shown = health(setup, pair, options)?;
     shown.compare(pair, options);
     Ok(shown)
@@ -19,9 +19,9 @@ fn setup(state: &std::path::Path) -> Setup {
     Setup::new(answers(), GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() }).unwrap()
 }
 
-fn shown(setup: &Setup, nodes: [Result<NodeStatus, Lost>; 2], drift: Drift) -> Shown<'_> {
-    let status = ClusterStatus::judge(&setup.answers, nodes);
-    Shown { setup, status, drift, checkpoints: checkpoints::all(setup).unwrap() }
+fn shown(setup: &Setup, nodes: [Result<NodeStatus, TransportError>; 2], drift: Drift) -> StatusReport<'_> {
+    let status = ClusterStatus::evaluate(&setup.answers, nodes);
+    StatusReport { setup, status, drift, checkpoints: checkpoints::all(setup).unwrap() }
 }
 
 fn sound() -> NodeStatus {
@@ -29,7 +29,7 @@ fn sound() -> NodeStatus {
 }
 
 /// Returns the exit code, the text output and the JSON output.
-fn told(shown: &Shown<'_>) -> (u8, String, serde_json::Value) {
+fn outputs(shown: &StatusReport<'_>) -> (u8, String, serde_json::Value) {
     (shown.code(), render(shown, Format::Text), serde_json::from_str(&render(shown, Format::Json)).unwrap())
 }
 
@@ -37,7 +37,7 @@ fn told(shown: &Shown<'_>) -> (u8, String, serde_json::Value) {
 fn a_healthy_pair_is_exit_code_0() {
     let folder = tempfile::tempdir().unwrap();
     let setup = setup(folder.path());
-    let (code, text, json) = told(&shown(&setup, [Ok(sound()), Ok(sound())], Drift::Found(Vec::new())));
+    let (code, text, json) = outputs(&shown(&setup, [Ok(sound()), Ok(sound())], Drift::Found(Vec::new())));
     assert_eq!(code, exit::DONE);
     assert!(text.starts_with(&format!("{}: healthy\n", setup.answers.cluster)), "{text}");
     assert!(text.contains("UpToDate") && !text.contains("Problems:"), "{text}");
@@ -47,7 +47,7 @@ fn a_healthy_pair_is_exit_code_0() {
     assert_eq!(json["mirrors"][0]["nodes"][1]["disk"], "UpToDate");
     assert_eq!(json["losses"][0]["would_start"][0], "vm01");
     // What could not be checked is not a finding.
-    let (code, ..) = told(&shown(&setup, [Ok(sound()), Ok(sound())], Drift::NotLooked("no secrets".into())));
+    let (code, ..) = outputs(&shown(&setup, [Ok(sound()), Ok(sound())], Drift::NotLooked("no secrets".into())));
     assert_eq!(code, exit::DONE);
 }
 
@@ -62,7 +62,7 @@ fn a_trouble_is_exit_code_1_with_its_commands_and_their_risk() {
         node.cluster = Ok(view);
         Ok(node)
     };
-    let (code, text, json) = told(&shown(&setup, [sick(), sick()], Drift::Found(Vec::new())));
+    let (code, text, json) = outputs(&shown(&setup, [sick(), sick()], Drift::Found(Vec::new())));
     assert_eq!(code, exit::STEP_FAILED);
     assert!(text.contains("degraded, 1 problem\n"), "{text}");
     for part in ["1. node2 is in standby", "[node-standby]", "hapair node resume node2", "risk: none"] {
@@ -78,7 +78,7 @@ fn what_differs_from_the_answers_is_exit_code_1() {
     let folder = tempfile::tempdir().unwrap();
     let setup = setup(folder.path());
     let drift = Drift::Found(vec!["messaging, node1: write /etc/corosync/corosync.conf".to_owned()]);
-    let (code, text, json) = told(&shown(&setup, [Ok(sound()), Ok(sound())], drift));
+    let (code, text, json) = outputs(&shown(&setup, [Ok(sound()), Ok(sound())], drift));
     assert_eq!(code, exit::STEP_FAILED);
     assert!(text.contains("works, but differs from the answers") && text.contains("corosync.conf"), "{text}");
     assert_eq!(json["healthy"], false);
@@ -87,10 +87,10 @@ fn what_differs_from_the_answers_is_exit_code_1() {
 
 /// A scripted node that is queried through its transport, as the real command does. It is unreachable unless `answers_`
 /// is set.
-fn asked(name: &str, answers_: bool) -> Node {
+fn scripted_node(name: &str, answers_: bool) -> Node {
     let scripted = Scripted::new(move |cmd: &Cmd| {
         if !answers_ {
-            return Err(Lost::Unreachable("no route to host".to_owned()));
+            return Err(TransportError::Unreachable("no route to host".to_owned()));
         }
         let line = cmd.argv.join(" ");
         let texts = [
@@ -100,7 +100,9 @@ fn asked(name: &str, answers_: bool) -> Node {
             ("drbdadm get-gi", GOOD.to_owned()),
             ("fencing", proved(CIB)),
         ];
-        Ok(says(texts.into_iter().find(|(marker, _)| line.contains(marker)).map(|(_, text)| text).unwrap_or_default()))
+        Ok(succeeds(
+            texts.into_iter().find(|(marker, _)| line.contains(marker)).map(|(_, text)| text).unwrap_or_default(),
+        ))
     });
     Node { name: name.to_owned(), transport: Arc::new(ReadOnly(scripted)) }
 }
@@ -110,9 +112,9 @@ fn with_one_node_gone_the_other_is_shown_and_the_exit_code_is_1() {
     let folder = tempfile::tempdir().unwrap();
     let setup = setup(folder.path());
     for (gone, left) in [("node1", "node2"), ("node2", "node1")] {
-        let pair = Pair([asked("node1", gone != "node1"), asked("node2", gone != "node2")]);
+        let pair = Pair([scripted_node("node1", gone != "node1"), scripted_node("node2", gone != "node2")]);
         let shown = look(&setup, &pair, EVERYTHING).unwrap();
-        let (code, text, json) = told(&shown);
+        let (code, text, json) = outputs(&shown);
         assert_eq!(code, exit::STEP_FAILED);
         assert!(text.contains(&format!("{gone}: ")) && text.contains("no route to host"), "{text}");
         assert!(text.contains("[node-unreachable]") && text.contains("Primary, UpToDate"), "{text}");
@@ -131,8 +133,8 @@ fn with_one_node_gone_the_other_is_shown_and_the_exit_code_is_1() {
 fn with_health_nothing_is_compared_and_the_output_says_so() {
     let folder = tempfile::tempdir().unwrap();
     let setup = setup(folder.path());
-    let pair = Pair([asked("node1", true), asked("node2", true)]);
-    let (code, text, json) = told(&look(&setup, &pair, Options { health_only: true, ..EVERYTHING }).unwrap());
+    let pair = Pair([scripted_node("node1", true), scripted_node("node2", true)]);
+    let (code, text, json) = outputs(&look(&setup, &pair, Options { health_only: true, ..EVERYTHING }).unwrap());
     assert!(text.contains("differences from the answers: not checked (--health)"), "{text}");
     assert_eq!((code == exit::DONE, &json["drift"]["not-looked"]), (json["healthy"] == true, &"--health".into()));
 }
@@ -141,8 +143,8 @@ fn with_health_nothing_is_compared_and_the_output_says_so() {
 fn with_both_gone_the_exit_code_is_5() {
     let folder = tempfile::tempdir().unwrap();
     let setup = setup(folder.path());
-    let pair = Pair([asked("node1", false), asked("node2", false)]);
-    let (code, text, json) = told(&look(&setup, &pair, EVERYTHING).unwrap());
+    let pair = Pair([scripted_node("node1", false), scripted_node("node2", false)]);
+    let (code, text, json) = outputs(&look(&setup, &pair, EVERYTHING).unwrap());
     assert_eq!(code, exit::UNREACHABLE);
     assert!(text.contains("neither node can be reached"), "{text}");
     assert_eq!((&json["healthy"], &json["pacemaker"]), (&false.into(), &serde_json::Value::Null));
@@ -157,37 +159,38 @@ fn with_one_node_off_one_thing_is_wrong_and_no_vm_would_start_there() {
     let mut view = view();
     view.nodes[1].online = false;
     left.cluster = Ok(view);
-    let off = Err(Lost::Unreachable("no route to host".to_owned()));
-    let (code, text, json) = told(&shown(&setup, [Ok(left), off], Drift::NotLooked("a node can't be reached".into())));
+    let off = Err(TransportError::Unreachable("no route to host".to_owned()));
+    let (code, text, json) =
+        outputs(&shown(&setup, [Ok(left), off], Drift::NotLooked("a node can't be reached".into())));
     assert_eq!(code, exit::STEP_FAILED);
     assert!(text.contains("degraded, 1 problem\n"), "{text}");
     assert!(
         text.contains("if node1 is lost too: no node is left for vm01 until node2 is back\nnode2 is lost\n"),
         "{text}"
     );
-    let troubles = text.split("Problems:\n").nth(1).unwrap();
-    assert!(troubles.starts_with("1. node2: ") && !troubles.contains("2. "), "{text}");
+    let problems = text.split("Problems:\n").nth(1).unwrap();
+    assert!(problems.starts_with("1. node2: ") && !problems.contains("2. "), "{text}");
     assert!(
-        troubles.contains("as a consequence, until that is fixed:\n       r0 on node1 can't reach its peer"),
+        problems.contains("as a consequence, until that is fixed:\n       r0 on node1 can't reach its peer"),
         "{text}"
     );
     // The JSON still lists all problems, with their causes.
-    let because = json["troubles"].as_array().unwrap().iter().map(|trouble| trouble["because"]["name"].as_str());
+    let because = json["troubles"].as_array().unwrap().iter().map(|problem| problem["because"]["name"].as_str());
     assert_eq!(because.collect::<Vec<_>>(), [None, Some("node-unreachable"), Some("node-unreachable")]);
 }
 
 #[test]
 fn hapairs_own_commands_are_shown_complete_and_only_a_program_gets_the_confirmation() {
-    use crate::judge::status::tests::per_vm::{self, Machine};
+    use crate::diagnosis::status::tests::per_vm::{self, Machine};
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("my pair.yaml");
     std::fs::write(&file, crate::answers::written::text(&answers()).unwrap()).unwrap();
-    let places = GlobalOptions { state_dir: Some("/state".into()), ..GlobalOptions::default() };
-    let setup = Setup::load(&file, places, crate::answers::load::Secrets::Leave).unwrap();
+    let global_options = GlobalOptions { state_dir: Some("/state".into()), ..GlobalOptions::default() };
+    let setup = Setup::load(&file, global_options, crate::answers::load::Secrets::Leave).unwrap();
     let command = |for_a_program| {
-        let mut status = per_vm::look(&per_vm::answers(), Machine::split([8, 8]).map(Some), &view());
+        let mut status = per_vm::query(&per_vm::answers(), Machine::split([8, 8]).map(Some), &view());
         complete_advice(&setup, &mut status, for_a_program);
-        status.troubles[0].mend[0].command.clone()
+        status.problems[0].remedies[0].command.clone()
     };
     assert_eq!(
         command(false),
@@ -204,7 +207,7 @@ fn what_a_working_pair_lacks_is_pointed_out_with_exit_code_0() {
     let nodes =
         [noted("security-updates g f e d c b a a \n"), noted("security-updates \nsecurity-updates-stale yes\n")];
     let shown = shown(&setup, nodes, Drift::Found(Vec::new()));
-    let (code, text, json) = told(&shown);
+    let (code, text, json) = outputs(&shown);
     assert_eq!((code, &json["healthy"]), (exit::DONE, &true.into()));
     let names: Vec<_> = json["notices"].as_array().unwrap().iter().map(|it| it["name"].as_str().unwrap()).collect();
     assert_eq!(names, ["no-backups", "no-alerts", "security-updates", "security-updates-unknown"]);
@@ -225,7 +228,7 @@ fn a_bmc_with_another_certificate_is_a_trouble_until_the_answers_name_that() {
         let nodes = Box::new([Vec::new(), vec![("ssl_fingerprint".to_owned(), Secret::new(pinned))]]);
         setup.answers.fencing.method = FencingMethod::Agent { name: "fence_redfish".to_owned(), nodes };
         let first = node_with(&setup.answers, &[("notes", &format!("bmc-certificate-{old} {new}\n"))]);
-        let (code, text, _) = told(&shown(&setup, [Ok(first), Ok(sound())], Drift::Found(Vec::new())));
+        let (code, text, _) = outputs(&shown(&setup, [Ok(first), Ok(sound())], Drift::Found(Vec::new())));
         assert_eq!(code, expected, "{text}");
         for part in ["so node1 can't use it to switch node2 off", &format!("`ssl_fingerprint: {new}`")] {
             assert_eq!(text.contains(part), code != exit::DONE, "{text}");

@@ -2,30 +2,30 @@
 
 use std::fmt::Write as _;
 
-use super::{Drift, Shown};
+use super::{Drift, StatusReport};
 use crate::answers::Layout;
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::guest::GuestState;
+use crate::diagnosis::status::loss::Loss;
+use crate::diagnosis::status::node::NodeStatus;
+use crate::diagnosis::status::problem::Problem;
+use crate::diagnosis::status::vm::{Downtime, VmStatus};
 use crate::features::witness::status::Connection;
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::guest::GuestState;
-use crate::judge::status::loss::Loss;
-use crate::judge::status::node::NodeStatus;
-use crate::judge::status::trouble::Trouble;
-use crate::judge::status::vm::{Downtime, VmStatus};
 use crate::pair::drbd::{Device, Sync};
 
 /// The maximum number of differences to show; `hapair plan` shows all.
 const DIFFERENCES: usize = 6;
 
-pub(super) fn render(shown: &Shown<'_>) -> String {
+pub(super) fn render(shown: &StatusReport<'_>) -> String {
     page(shown, &drift(&shown.drift))
 }
 
 /// Everything but the differences from the answers.
-pub(super) fn health(shown: &Shown<'_>) -> String {
+pub(super) fn health(shown: &StatusReport<'_>) -> String {
     page(shown, "")
 }
 
-fn page(shown: &Shown<'_>, differences: &str) -> String {
+fn page(shown: &StatusReport<'_>, differences: &str) -> String {
     let status = &shown.status;
     let mut text = format!("{}\n\n", headline(shown));
     for run in &status.under_way {
@@ -47,13 +47,13 @@ fn page(shown: &Shown<'_>, differences: &str) -> String {
     if !status.backups.is_empty() {
         text.push_str("\nLatest backups\n");
         for backup in &status.backups {
-            let _ = writeln!(text, "  {:14} {}", backup.vm, backup.words());
+            let _ = writeln!(text, "  {:14} {}", backup.vm, backup.describe());
             if let Some(history) = backup.history() {
                 let _ = writeln!(text, "  {:14} {history}", "");
             }
         }
         if let Some(copy) = &status.backup_copy {
-            let _ = writeln!(text, "  The copy is {}.", copy.words());
+            let _ = writeln!(text, "  The copy is {}.", copy.describe());
         }
     }
     text.push_str(&if shown.setup.answers.is_single() { "\n".to_owned() } else { redundancy(shown) });
@@ -65,20 +65,20 @@ fn page(shown: &Shown<'_>, differences: &str) -> String {
             let _ = writeln!(text, "- {} [{}]\n     {}", notice.what, notice.name, notice.next);
         }
     }
-    if !status.troubles.is_empty() {
+    if !status.problems.is_empty() {
         text.push_str("\nProblems:\n");
-        for (number, trouble) in status.causes().enumerate() {
-            text.push_str(&of_trouble(number + 1, trouble));
-            text.push_str(&following(status, trouble));
+        for (number, problem) in status.causes().enumerate() {
+            text.push_str(&of_problem(number + 1, problem));
+            text.push_str(&consequences(status, problem));
         }
     }
     text
 }
 
 /// What protects the VMs, and what the loss of each machine would mean.
-fn redundancy(shown: &Shown<'_>) -> String {
+fn redundancy(shown: &StatusReport<'_>) -> String {
     let (status, mut text) = (&shown.status, fencing(shown));
-    text.extend(status.move_proof.iter().map(|proof| format!("live move: {}\n", proof.words())));
+    text.extend(status.move_proof.iter().map(|proof| format!("live move: {}\n", proof.describe())));
     text.push_str(&compared(status));
     text.push('\n');
     let [first, second] = &status.losses;
@@ -92,7 +92,7 @@ fn redundancy(shown: &Shown<'_>) -> String {
     text
 }
 
-pub(super) fn headline(shown: &Shown<'_>) -> String {
+pub(super) fn headline(shown: &StatusReport<'_>) -> String {
     let cluster = &shown.setup.answers.cluster;
     let status = &shown.status;
     if let Some(outage) = status.outage() {
@@ -110,7 +110,7 @@ pub(super) fn headline(shown: &Shown<'_>) -> String {
 }
 
 /// Renders both nodes side by side.
-fn table(shown: &Shown<'_>) -> String {
+fn table(shown: &StatusReport<'_>) -> String {
     let answers = &shown.setup.answers;
     let mut text = String::new();
     let mut row = |title: &str, [first, second]: [String; 2]| {
@@ -136,7 +136,7 @@ fn table(shown: &Shown<'_>) -> String {
                 };
             };
             let dc = if view.dc.as_ref() == Some(name) { ", DC" } else { "" };
-            format!("{}{dc}", view.node(name).map_or("unknown", |node| node.word()))
+            format!("{}{dc}", view.node(name).map_or("unknown", |node| node.state_label()))
         }),
     );
     row(
@@ -148,7 +148,7 @@ fn table(shown: &Shown<'_>) -> String {
     );
     if let Some(witness) = &shown.status.witness {
         let state = |it: Option<Connection>| {
-            it.map_or_else(|| "?".to_owned(), |it| format!("{} {}", witness.address, it.word()))
+            it.map_or_else(|| "?".to_owned(), |it| format!("{} {}", witness.address, it.name()))
         };
         row("witness", witness.nodes.map(state));
     }
@@ -180,7 +180,8 @@ fn table(shown: &Shown<'_>) -> String {
             }),
         );
     } else {
-        let whole = |node: &NodeStatus| node.replicas.values().filter(|replica| replica.all(Device::whole)).count();
+        let whole =
+            |node: &NodeStatus| node.replicas.values().filter(|replica| replica.all(Device::is_in_sync)).count();
         row("mirrors", each(&|node| format!("{} of {} healthy", whole(node), shown.status.mirrors.len())));
         row("pool", each(&|node| node.pool.map_or("?".to_owned(), |room| format!("{} % full", room.data))));
     }
@@ -243,7 +244,7 @@ fn compared(status: &ClusterStatus) -> String {
     }
 }
 
-fn fencing(shown: &Shown<'_>) -> String {
+fn fencing(shown: &StatusReport<'_>) -> String {
     let fencing = &shown.status.fencing;
     let state = match fencing.enabled {
         Some(true) => "on",
@@ -258,7 +259,7 @@ fn fencing(shown: &Shown<'_>) -> String {
         let _ = writeln!(text, "  {} ({}) {place}{monitor}", device.id, device.agent);
     }
     for proved in &fencing.proved {
-        let _ = writeln!(text, "  {}", proved.words());
+        let _ = writeln!(text, "  {}", proved.describe());
     }
     for event in &fencing.history {
         let _ = writeln!(text, "  {event}");
@@ -314,30 +315,31 @@ pub(super) fn drift(drift: &Drift) -> String {
 
 /// Lists the steps that were started from this machine and not completed. Whether the pair itself is complete follows
 /// from the drift.
-fn checkpoints(shown: &Shown<'_>) -> String {
+fn checkpoints(shown: &StatusReport<'_>) -> String {
     let open = shown.checkpoints.iter().filter(|checkpoint| checkpoint.is_unfinished());
     let list: Vec<String> = open.map(|checkpoint| format!("{} {}", checkpoint.step, checkpoint.words())).collect();
     if list.is_empty() { String::new() } else { format!("checkpoints: {}\n", list.join("; ")) }
 }
 
-fn of_trouble(number: usize, trouble: &Trouble) -> String {
-    let mut text = format!("{number}. {} [{}]\n", trouble.what, trouble.kind);
-    for mend in &trouble.mend {
-        let _ = writeln!(text, "     {}{}: {}", if mend.on == "here" { "" } else { "on " }, mend.on, mend.command);
-        let _ = writeln!(text, "         risk: {}", mend.risk);
+fn of_problem(number: usize, problem: &Problem) -> String {
+    let mut text = format!("{number}. {} [{}]\n", problem.what, problem.kind);
+    for remedy in &problem.remedies {
+        let _ =
+            writeln!(text, "     {}{}: {}", if remedy.on == "here" { "" } else { "on " }, remedy.on, remedy.command);
+        let _ = writeln!(text, "         risk: {}", remedy.risk);
     }
     text
 }
 
 /// Lists the problems that go away with `cause`. They need no remedy of their own.
-fn following(status: &ClusterStatus, cause: &Trouble) -> String {
+fn consequences(status: &ClusterStatus, cause: &Problem) -> String {
     let cause = Some(cause.as_cause());
-    let follows = |trouble: &&Trouble| trouble.because == cause;
+    let follows = |problem: &&Problem| problem.because == cause;
     let all: Vec<String> = status
-        .troubles
+        .problems
         .iter()
         .filter(follows)
-        .map(|trouble| format!("       {} [{}]\n", trouble.what, trouble.kind))
+        .map(|problem| format!("       {} [{}]\n", problem.what, problem.kind))
         .collect();
     if all.is_empty() {
         String::new()

@@ -11,8 +11,8 @@ use crate::command::install;
 use crate::command::node::{self, LIVE_MIGRATION, NodeOperation};
 use crate::command::operation::sequence::{Sequence, Turn, Turns};
 use crate::command::operation::{Operation, Options, Runner};
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit::{self, WrongUsage};
-use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd, Output, Pair};
 use crate::pair::facts::Depth;
 use crate::plan::action::{Action, State};
@@ -100,7 +100,7 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
     })?;
     let (from, names) = (Platform::named(from, &setup.platforms).map_err(anyhow::Error::msg)?, setup.answers.names());
     let runner = Runner::begin(setup, &format!("update --release {id}"), options)?;
-    let session = runner.live(&Setup::connect_even_one, NEEDS)?;
+    let session = runner.live(&Setup::connect_available, NEEDS)?;
     // Read the facts without disks and mounts: an install's full survey would refuse two different releases.
     let (facts, records) = setup.read(&session.pair, Depth::Plan)?;
     let runs = |at: At, wanted: &Platform| {
@@ -117,7 +117,7 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
     let ordinary = read(&[])?;
     let stages = ordinary.each_ref().map(|node| node.release.as_deref());
     let is_done = |at: At| runs(at, to) && stages[at].is_none_or(|stage| stage == UPGRADED);
-    let status = ClusterStatus::look(&setup.answers, &session.pair);
+    let status = ClusterStatus::query(&setup.answers, &session.pair);
     let turns =
         Turns::new(setup, &status, "upgrade", At::BOTH.map(|at| !is_done(at)), stages.map(|stage| stage.is_some()));
     let Some(&first) = turns.nodes.first() else {
@@ -144,8 +144,9 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
             .into());
         }
         // Require a completed install, which among other things pins each guest's machine type.
-        let surveyed = Session::surveyed(setup, session.pair.clone(), setup.judged(facts.clone(), records)?)?;
-        if surveyed.judge(&old)?.iter().any(|judged| judged.state != State::Satisfied) {
+        let surveyed =
+            Session::surveyed(setup, session.pair.clone(), setup.survey_from_facts(facts.clone(), records)?)?;
+        if surveyed.evaluate(&old)?.iter().any(|judged| judged.state != State::Satisfied) {
             return Err(refused(
                 None,
                 "the pair differs from the answers".to_owned(),

@@ -17,7 +17,7 @@ pub(super) fn with_checksum(setup: &Setup, text: &str, place: usize) -> Result<S
     let cd = vm.devices.cd.as_ref().context("the VM has no CD")?;
     next.inspect_cds(vm, [cd])?;
     let read = Cmd::read_sh(r#"sha256sum <"$1""#, [&cd.path]).timeout(Duration::from_secs(3600));
-    let why = match next.read_where(cd.machine, &mut None, &read)? {
+    let why = match next.read_on_machine(cd.machine, &mut None, &read)? {
         Ok(output) if output.ok() => {
             let line = output.line();
             return edit::set(text, &format!("vms[{place}].cd_sha256"), line.split(' ').next().unwrap_or_default());

@@ -15,7 +15,7 @@ use crate::features::backup::manifest::Description;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::refusal::Refusal;
 use crate::run::failure::refused;
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 /// What to clone, and as what.
@@ -54,7 +54,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     let (command, snapshot) = (format!("vm clone {name} {new}"), snapshot.as_deref());
     let sizes = {
         let runner = Runner::begin(setup, &command, options)?;
-        let session = runner.live(&alone::connect, Needs::Present("a clone needs each node of the cluster"))?;
+        let session = runner.live(&alone::connect, RequiredNodes::Present("a clone needs each node of the cluster"))?;
         query(&session, name)?.copy_disks(new, snapshot).map_err(refusal)?.0
     };
     let naming = Naming { name: new, bridge: bridge.as_deref(), is_same_computer: false };

@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use super::list;
 use crate::answers::HypervisorKind;
-use crate::command::say;
+use crate::command::print_message;
 use crate::exit;
 use crate::node::{At, Cmd, interactive};
 use crate::run::failure::{refused, unreachable};
@@ -40,7 +40,7 @@ pub fn run(setup: &Setup, name: &str) -> Result<u8> {
     let console = Cmd::write_sh(include_str!("console.sh"), [hypervisor(setup), name]).argv;
     let mut gone: Option<Instant> = None;
     loop {
-        let pair = setup.connect_what_answers()?;
+        let pair = setup.connect_available_read_only()?;
         let listing = list::query(answers, &pair)?;
         let (state, node) = listing.state_of(name);
         let waits = gone.is_some_and(|since| since.elapsed() < PATIENCE);
@@ -52,19 +52,19 @@ pub fn run(setup: &Setup, name: &str) -> Result<u8> {
                     Err(_) if waits => {}
                     Err(lost) => return Err(unreachable(&node.name, &lost).into()),
                     Ok(_) => {
-                        say(&format!("The serial console of {name} on {}. Ctrl-] leaves it.", node.name));
+                        print_message(&format!("The serial console of {name} on {}. Ctrl-] leaves it.", node.name));
                         let target = setup.target(&answers.nodes[at]);
                         match interactive::run(target.as_ref(), &console)? {
                             0 => return Ok(exit::DONE),
                             code if GONE.contains(&code) => gone = Some(Instant::now()),
                             _ => return Ok(exit::STEP_FAILED),
                         }
-                        say(&format!("{name} has left {}; waiting for it. Ctrl-C gives up.", node.name));
+                        print_message(&format!("{name} has left {}; waiting for it. Ctrl-C gives up.", node.name));
                     }
                 }
             }
             None if gone.is_some() && state == "off" => {
-                say(&format!("{name} was stopped."));
+                print_message(&format!("{name} was stopped."));
                 return Ok(exit::DONE);
             }
             None if waits => {}

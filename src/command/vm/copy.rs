@@ -101,7 +101,7 @@ mod tests {
 
     fn read(text: &str, file: Option<(String, String)>) -> Answers {
         let files: BTreeMap<_, _> = file.into_iter().map(|(name, text)| (name, Secret::new(text))).collect();
-        load::unwritten(text, Path::new("answers"), Path::new("/nowhere"), &files).expect(text).answers
+        load::with_unsaved_secrets(text, Path::new("answers"), Path::new("/nowhere"), &files).expect(text).answers
     }
 
     /// Saves a VM with these keys and this file `own`, and restores it on an empty pair.

@@ -10,7 +10,7 @@ use crate::exit::WrongUsage;
 use crate::node::{Cmd, Output, Pair};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::facts::vm_identity::VmIdentity;
-use crate::pair::guest::live::Live;
+use crate::pair::guest::live::LiveDefinition;
 use crate::pair::health::cluster_view;
 use crate::pair::vm_id::VmId;
 use crate::plan::action::Action;
@@ -46,7 +46,7 @@ pub(super) fn resumed_by_install<'a>(next: &Setup, options: &Options<'a>) -> Opt
 
 /// Checks the runner's answers against the pair, and returns the steps for this VM.
 pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Result<(Session<'a>, Plan)> {
-    let mut session = runner.survey_even_one()?;
+    let mut session = runner.survey_allowing_absent()?;
     let next = session.setup;
     session.refuse_restoring(vm)?;
     kept_disk::refuse_importing(&session, vm)?;
@@ -115,15 +115,15 @@ pub(crate) fn steps_for_all_vms(plan: &Plan) -> Vec<PlannedStep> {
 }
 
 /// Returns the definition that the guest is running with, or `None` if the guest is off or the hypervisor is not KVM.
-pub(super) fn live(setup: &Setup, vm: &str) -> Result<Option<Live>> {
+pub(super) fn live(setup: &Setup, vm: &str) -> Result<Option<LiveDefinition>> {
     if setup.answers.hypervisor.kind != HypervisorKind::Kvm {
         return Ok(None);
     }
-    let (pair, read) = (alone::connect(setup, false)?, Live::read(vm));
+    let (pair, read) = (alone::connect(setup, false)?, LiveDefinition::read(vm));
     let outputs = pair.read_one([&read, &read]).map_err(unanswered(&pair))?;
     if let Some(failed) = outputs.iter().find(|output| !output.ok()) {
         let what = format!("libvirt does not tell the devices of {vm}: {}", failed.errors().trim());
         return Err(refused(None, what, "`hapair status` says what to do").into());
     }
-    Ok(outputs.iter().map(Output::text).find(|text| !text.is_empty()).map(Live))
+    Ok(outputs.iter().map(Output::text).find(|text| !text.is_empty()).map(LiveDefinition))
 }

@@ -10,12 +10,12 @@ use crate::answers::load::{self, LoadError};
 use crate::answers::{UNMIRRORED_TPM, Vm, edit};
 use crate::command::answers_file::with_vm;
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
-use crate::command::{alone, first_login, install, say, undo};
+use crate::command::{alone, first_login, install, print_message, undo};
 use crate::encoding;
 use crate::exit::{self, WrongUsage};
 use crate::plan::secrets::Secrets;
-use crate::plan::vm::disk_is_gone;
-use crate::run::config::Beside;
+use crate::plan::vm::delete_disk_plan;
+use crate::run::config::CompanionFile;
 use crate::run::failure::refused;
 use crate::run::measure;
 use crate::run::setup::Setup;
@@ -125,7 +125,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             };
             let written = |key: &str, value: &str| if key == "cd" { load::with_machine(value) } else { value.to_owned() };
             let has_new_cd = keys::get(keys, "cd").is_some();
-            let keys = keys.iter().map(|(key, value)| Ok((key_of_card(&text, number, key, value)?, written(key, value))));
+            let keys = keys.iter().map(|(key, value)| Ok((interface_key(&text, number, key, value)?, written(key, value))));
             let text = with_vm(&text, number, &keys.collect::<Result<Vec<_>>>()?)?;
             apply(&request, &if has_new_cd { super::cd::with_checksum(setup, &text, number)? } else { text }, None)
         }
@@ -149,7 +149,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
 
 /// Returns the path of a key within a VM's entry. If the VM has an `interfaces` list, `bridge` and `mac` belong in that
 /// list.
-fn key_of_card(text: &str, vm: usize, key: &str, value: &str) -> Result<String> {
+fn interface_key(text: &str, vm: usize, key: &str, value: &str) -> Result<String> {
     let has_card = |card: usize| edit::find(text, &format!("vms[{vm}].interfaces[{card}]")).is_some();
     if !["bridge", "mac"].contains(&key) || !has_card(0) {
         return Ok(key.to_owned());
@@ -162,7 +162,7 @@ fn key_of_card(text: &str, vm: usize, key: &str, value: &str) -> Result<String> 
 }
 
 /// Refuses to overwrite a file next to the answers file if its content differs.
-pub(crate) fn refuse_other_file(setup: &Setup, vm: &str, beside: Option<&Beside>) -> Result<()> {
+pub(crate) fn refuse_other_file(setup: &Setup, vm: &str, beside: Option<&CompanionFile>) -> Result<()> {
     let Some((file, (name, text))) = setup.file().zip(beside) else { return Ok(()) };
     let place = file.with_file_name(name);
     let differs = |there: Vec<u8>| !encoding::decode(&there).is_ok_and(|there| there.trim_end() == text.trim_end());
@@ -174,7 +174,7 @@ pub(crate) fn refuse_other_file(setup: &Setup, vm: &str, beside: Option<&Beside>
 }
 
 /// Applies a new or changed description of a VM: does what an install does for this VM, and nothing else.
-fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u8> {
+fn apply(request: &Request<'_>, text: &str, beside: Option<&CompanionFile>) -> Result<u8> {
     let Request { setup, vm, change, options } = *request;
     let next = setup.edited(text, beside)?;
     refuse_other_file(setup, vm, beside)?;
@@ -184,7 +184,7 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
         return Err(refused(None, what, "switch the TPM off in the guest; to empty it, clear it there").into());
     }
     if after.provisioning.tpm && !next.answers.mirrors_tpm(after) && !before.is_some_and(|it| it.provisioning.tpm) {
-        say(&format!("warning: {vm}: {UNMIRRORED_TPM}"));
+        print_message(&format!("warning: {vm}: {UNMIRRORED_TPM}"));
     }
     if let (VmEdit::Add(..), Some(new)) = (change, next.answers.vms.last()) {
         next.inspect_images(new)?;
@@ -198,7 +198,7 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
     let own = next.answers.vm(vm).context("the VM is not in the answers")?;
     let lacks_drive = own.devices.cd.is_some() && definition::live(setup, vm)?.is_some_and(|live| !live.has_cd_drive());
     let later = |(key, _): &(String, String)| {
-        if key == "cd" { lacks_drive } else { !Vm::OF_THE_CLUSTER.contains(&key.as_str()) }
+        if key == "cd" { lacks_drive } else { !Vm::CLUSTER_KEYS.contains(&key.as_str()) }
     };
     let summary = match change {
         VmEdit::Change { keys, .. } => {
@@ -214,7 +214,7 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
     super::trust::ask_about_host(&setup.answers, own, &mut operation);
     let code = runner.execute(&session, operation)?;
     if code == exit::DONE && !options.dry_run {
-        measure::forget_downloads(own);
+        measure::delete_unverified_downloads(own);
     }
     Ok(code)
 }
@@ -222,14 +222,14 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
 fn remove(request: &Request<'_>, disk: bool, next: &Setup) -> Result<u8> {
     let Request { setup, vm, options, .. } = *request;
     let runner = Runner::begin(setup, &format!("vm remove {vm}"), options)?;
-    let session = runner.survey_even_one()?;
+    let session = runner.survey_allowing_absent()?;
     query(&session, vm)?.refuse_full_pool("removed").map_err(|refusal| refused(None, refusal.what, &refusal.next))?;
     session.refuse_restoring(vm)?;
     let (whole, _) = runner.plan_of_pair(&session)?;
     let plan = whole.of_vm(vm);
     // Undo only the VM's own steps. Undoing the whole plan would remove more than what belongs to the VM.
     let first = plan.steps.first().map(|step| step.step.id.clone()).unwrap_or_default();
-    let mut back = undo::prepared(&session.pair, &plan, Some(&first), &runner.history()?)?.plan;
+    let mut back = undo::undo_plan(&session.pair, &plan, Some(&first), &runner.history()?)?.plan;
     // Update the steps for all VMs first, since the cluster won't delete a VM that an order constraint names. These
     // steps use no key, so placeholders suffice.
     let mut without = next.plan(&session.survey.platform, &session.survey.found, &Secrets::placeholders())?;
@@ -238,7 +238,7 @@ fn remove(request: &Request<'_>, disk: bool, next: &Setup) -> Result<u8> {
     }
     back.steps.splice(..0, steps_for_all_vms(&without));
     if disk {
-        back.steps.extend(disk_is_gone(&setup.answers, vm).steps);
+        back.steps.extend(delete_disk_plan(&setup.answers, vm).steps);
     }
     let also = if disk { ", and its disk is deleted on both nodes" } else { "; its disk stays" };
     let kept = format!(

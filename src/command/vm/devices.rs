@@ -10,16 +10,16 @@ use super::lists::Entry;
 use super::{query, unknown};
 use crate::answers::{Answers, HypervisorKind, Layout, PCI_PORTS, Vm, written};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
-use crate::command::say;
+use crate::command::print_message;
 use crate::exit::{self, WrongUsage};
-use crate::node::{At, Lost};
-use crate::pair::drbd::VOLUMES;
-use crate::pair::guest::live::{Device, Live};
+use crate::node::{At, TransportError};
+use crate::pair::drbd::VOLUME_MINOR_STEP;
+use crate::pair::guest::live::{Device, LiveDefinition};
 use crate::pair::vm_id::VmId;
 use crate::plan::PlannedStep;
 use crate::plan::action::Action;
 use crate::plan::operation::Invocation;
-use crate::plan::variables::{card_mac, vm_macs};
+use crate::plan::variables::{interface_mac, vm_macs};
 use crate::run::atomic;
 use crate::run::failure::{refused, unreachable};
 use crate::run::setup::Setup;
@@ -64,20 +64,20 @@ pub fn run(setup: &Setup, name: &str, edit: &DeviceEdit, options: &Options<'_>) 
     let request = Request { setup, vm, options, edit };
     let is_unfinished = std::fs::read_to_string(request.note()).is_ok_and(|note| note == request.outcome(answers));
     if is_unfinished {
-        say(&format!("The same command was interrupted, and is continued: {name} gets no further device."));
+        print_message(&format!("The same command was interrupted, and is continued: {name} gets no further device."));
     }
     match edit {
         DeviceEdit::AddDisk(_) if is_unfinished => request.add_disk(setup),
-        DeviceEdit::AddCard(..) if is_unfinished => request.add_last_card(setup, request.live()?.as_ref()),
+        DeviceEdit::AddCard(..) if is_unfinished => request.add_last_interface(setup, request.live()?.as_ref()),
         DeviceEdit::AddDisk(bytes) => request.add_disk(&setup.edited(&entry.with_disk(*bytes)?, None)?),
         DeviceEdit::RemoveDisk(number) => request.remove_disk(entry, *number),
-        DeviceEdit::AddCard(bridge, mac) => request.add_card(entry, bridge, mac.clone()),
-        DeviceEdit::RemoveCard(which) => request.remove_card(entry, which),
+        DeviceEdit::AddCard(bridge, mac) => request.add_interface(entry, bridge, mac.clone()),
+        DeviceEdit::RemoveCard(which) => request.remove_interface(entry, which),
     }
 }
 
 /// Whether this pair supports hot-plugging devices.
-fn can_plug(answers: &Answers) -> bool {
+fn can_hotplug(answers: &Answers) -> bool {
     answers.hypervisor.kind == HypervisorKind::Kvm && answers.storage.layout == Layout::DrbdPerVm
 }
 
@@ -109,7 +109,7 @@ impl Request<'_> {
         Ok(VmId::recorded(&crate::command::alone::connect(self.setup, false)?, &self.vm.name))
     }
 
-    fn live(&self) -> Result<Option<Live>> {
+    fn live(&self) -> Result<Option<LiveDefinition>> {
         definition::live(self.setup, &self.vm.name)
     }
 
@@ -119,34 +119,40 @@ impl Request<'_> {
 
     fn add_disk(&self, next: &Setup) -> Result<u8> {
         let number = next.answers.vm(&self.vm.name).and_then(|vm| Some(vm.numbered_disks().last()?.0)).unwrap_or(0);
-        let device = |minor: u32| Device::Disk(format!("/dev/drbd{}", number * VOLUMES + minor));
+        let device = |minor: u32| Device::Disk(format!("/dev/drbd{}", number * VOLUME_MINOR_STEP + minor));
         self.add(next, self.live()?.as_ref(), &format!("disk {}", number + 1), device)
     }
 
-    fn add_card(&self, entry: Entry<'_>, bridge: &str, mac: Option<String>) -> Result<u8> {
+    fn add_interface(&self, entry: Entry<'_>, bridge: &str, mac: Option<String>) -> Result<u8> {
         let (Self { setup, vm, .. }, live) = (self, self.live()?);
         let id = self.id()?;
         let taken = vm_macs(&setup.answers, vm, &id);
-        let mut own = (taken.len()..=2 * taken.len()).map(|number| card_mac(&setup.answers, vm, &id, number));
+        let mut own = (taken.len()..=2 * taken.len()).map(|number| interface_mac(&setup.answers, vm, &id, number));
         let mac = mac.or_else(|| own.find(|mac| !taken.contains(mac))).context("no MAC address is free")?;
         // The guest names an interface after its PCI bus, so the interface must be on the same bus at the next start.
         // Pick a high bus, because the low ones go to other devices.
-        let free = live.as_ref().and_then(Live::free_ports).unwrap_or_default();
+        let free = live.as_ref().and_then(LiveDefinition::free_ports).unwrap_or_default();
         let mut buses = (1..=PCI_PORTS).chain(free.into_iter().filter(|bus| *bus <= PCI_PORTS)).rev();
         let has_buses = setup.answers.hypervisor.kind == HypervisorKind::Kvm && vm.definition().is_none();
         let bus = buses.find(|bus| has_buses && !vm.pci_buses().contains(bus));
-        self.add_last_card(&setup.edited(&entry.with_card(bridge, &mac, bus)?, None)?, live.as_ref())
+        self.add_last_interface(&setup.edited(&entry.with_interface(bridge, &mac, bus)?, None)?, live.as_ref())
     }
 
-    fn add_last_card(&self, next: &Setup, live: Option<&Live>) -> Result<u8> {
+    fn add_last_interface(&self, next: &Setup, live: Option<&LiveDefinition>) -> Result<u8> {
         let id = self.id()?;
         let macs = next.answers.vm(&self.vm.name).map(|vm| vm_macs(&next.answers, vm, &id)).unwrap_or_default();
         let mac = macs.last().context("the answers lack the new card")?;
-        self.add(next, live, &format!("card {} ({mac})", macs.len()), |_| Device::Card(mac.clone()))
+        self.add(next, live, &format!("card {} ({mac})", macs.len()), |_| Device::Interface(mac.clone()))
     }
 
     /// Adds a device. `device` builds it from the VM's DRBD minor number.
-    fn add(&self, next: &Setup, live: Option<&Live>, what: &str, device: impl Fn(u32) -> Device) -> Result<u8> {
+    fn add(
+        &self,
+        next: &Setup,
+        live: Option<&LiveDefinition>,
+        what: &str,
+        device: impl Fn(u32) -> Device,
+    ) -> Result<u8> {
         let (name, options) = (self.vm.name.as_str(), self.options);
         let runner = Runner::begin(next, &self.command(), options)?;
         let (session, mut plan) = definition::plan(&runner, name, Subject::Existing)?;
@@ -160,7 +166,7 @@ impl Request<'_> {
             .and_then(|file| String::from_utf8(file.content).ok());
         let obstacle = match (live, &text) {
             _ if state.runs_on().is_none() => "it is off",
-            (Some(live), Some(text)) if can_plug(&next.answers) => {
+            (Some(live), Some(text)) if can_hotplug(&next.answers) => {
                 if device.is_fixed_in(text) {
                     "SATA can't change while it runs"
                 } else if live.free_ports().is_some_and(|free| free.is_empty()) {
@@ -203,7 +209,7 @@ impl Request<'_> {
         self.steps(&Invocation::new("vm-detach", json!({"what": what, "id": device.id()})))
     }
 
-    fn remove_card(&self, entry: Entry<'_>, which: &str) -> Result<u8> {
+    fn remove_interface(&self, entry: Entry<'_>, which: &str) -> Result<u8> {
         let (Self { setup, vm, options, .. }, name) = (self, self.vm.name.as_str());
         let id = self.id()?;
         let macs = vm_macs(&setup.answers, vm, &id);
@@ -215,12 +221,12 @@ impl Request<'_> {
             let what = format!("the later cards of {name} would take the places of the earlier ones in {}", own.path);
             return Err(refused(None, what, "delete this card there and in the answers, and run hapair install").into());
         }
-        let next = setup.edited(&entry.without_card(place, &id)?, None)?;
+        let next = setup.edited(&entry.without_interface(place, &id)?, None)?;
         let runner = Runner::begin(&next, &self.command(), options)?;
         let (session, mut plan) = definition::plan(&runner, name, Subject::Existing)?;
         let what = format!("card {} ({} on {})", place + 1, macs[place], vm.interfaces()[place].bridge);
-        let summary = if can_plug(&next.answers) {
-            plan.steps.splice(..0, self.detach(&what, &Device::Card(macs[place].clone()))?);
+        let summary = if can_hotplug(&next.answers) {
+            plan.steps.splice(..0, self.detach(&what, &Device::Interface(macs[place].clone()))?);
             format!("{name} no longer has its {what}.")
         } else {
             format!("{name} loses its {what} at its next start: hapair vm restart {name}")
@@ -237,7 +243,7 @@ impl Request<'_> {
             let next = format!("to delete the whole VM: hapair vm remove {name} --delete-disk");
             return Err(refused(None, format!("{name} boots from disk 1"), &next).into());
         }
-        if !can_plug(&setup.answers) {
+        if !can_hotplug(&setup.answers) {
             let what = "only KVM with `layout: drbd-per-vm` can remove a single disk".to_owned();
             return Err(refused(None, what, "empty it inside the guest instead").into());
         }
@@ -245,7 +251,7 @@ impl Request<'_> {
         let runner = Runner::begin(&next, &self.command(), options)?;
         let (session, rest) = definition::plan(&runner, name, Subject::Existing)?;
         if let Some(absent) = session.absent {
-            let why = Lost::Unreachable("a disk is removed only while both nodes are up".to_owned());
+            let why = TransportError::Unreachable("a disk is removed only while both nodes are up".to_owned());
             return Err(unreachable(setup.answers.names()[absent], &why).into());
         }
         session.refuse_during_job(name)?;

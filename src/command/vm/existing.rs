@@ -7,12 +7,12 @@ use anyhow::Result;
 
 use crate::answers::load::size::SMALLEST_DISK;
 use crate::answers::{HypervisorKind, Image, Machine, Origin, Os, Vm, written};
-use crate::command::say;
+use crate::command::print_message;
 use crate::encoding;
 use crate::node::Cmd;
-use crate::pair::guest::taken::{self, Described, UEFI_VARIABLES, ovf, vmx};
+use crate::pair::guest::imported::{self, GuestDescription, UEFI_VARIABLES_BYTES, ovf, vmx};
 use crate::pair::guest::xml;
-use crate::pair::image::{self, File, Reading};
+use crate::pair::image::{self, File, ReadOptions};
 use crate::plan::variables::language;
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
@@ -38,14 +38,14 @@ fn refuse(vm: &Vm, what: impl std::fmt::Display, next: &str) -> anyhow::Error {
 pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result<Option<Existing>> {
     let Some(Image::From(origin)) = vm.disks().first().map(|disk| &disk.image) else { return Ok(None) };
     let mut pair = None;
-    let mut run = |words: &Cmd| setup.read_where(origin.machine, &mut pair, words);
+    let mut run = |words: &Cmd| setup.read_on_machine(origin.machine, &mut pair, words);
     // An unreachable machine or a missing file is reported later.
-    let Ok(output) = run(&Reading::of(vm, origin).read(&origin.path))? else { return Ok(None) };
+    let Ok(output) = run(&ReadOptions::of(vm, origin).read(&origin.path))? else { return Ok(None) };
     let Some(file) = File::parse(&output) else { return Ok(None) };
     warn_of_signature(&origin.path, &file);
     let read = match file.descriptor() {
         Some(name) => Cmd::read(["tar", "--no-wildcards", "--occurrence", "-xOf", &origin.path, "--", name])
-            .cut_after(xml::LARGEST + 1),
+            .limit_output(xml::MAX_BYTES + 1),
         None if !file.is_text() || origin.download.is_some() => return Ok(None),
         None if file.bytes > LIMIT => {
             return Err(refuse(vm, format!("{} is larger than a configuration", origin.path), "name the right file"));
@@ -69,7 +69,8 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
         Machine::Here => "here",
     };
     if file.descriptor().is_some() {
-        let unread = |why: &String| say(&format!("warning: {}: {why}; only its disk is taken over", origin.path));
+        let unread =
+            |why: &String| print_message(&format!("warning: {}: {why}; only its disk is taken over", origin.path));
         let Ok(mut described) = ovf::describe(&text).inspect_err(unread) else { return Ok(None) };
         let disks =
             ovf::disks(&text).map_err(|why| refuse(vm, format!("{}: {why}", origin.path), "export it again"))?;
@@ -85,7 +86,7 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
         let keys = [disks_of_ova(setup, origin, &disks), own, known_hardware(setup, vm, &described, given)].concat();
         return Ok(Some(Existing { keys, file: None }));
     }
-    if vmx::is_one(&text) {
+    if vmx::is_vmx(&text) {
         let unfit = |why| refuse(vm, format!("{}: {why}", origin.path), "correct that in VMware, and copy it again");
         let described = vmx::describe(&origin.path, &text).map_err(unfit)?;
         // An untrusted .vmx file could name any file or device of this machine as its disk.
@@ -99,12 +100,12 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     }
     let language = language(&setup.answers);
     let unfit = |why| refuse(vm, format!("{}: {why}", origin.path), "correct that, or name its disk image instead");
-    let (text, changes) = taken::prepare(language, &text).map_err(unfit)?;
-    let described = taken::describe(language, &text).map_err(unfit)?;
+    let (text, changes) = imported::prepare(language, &text).map_err(unfit)?;
+    let described = imported::describe(language, &text).map_err(unfit)?;
     for path in &described.disks {
-        let format = origin.format.or_else(|| taken::declared_format(&text, path));
+        let format = origin.format.or_else(|| imported::declared_format(&text, path));
         if let Some(file) =
-            run(&Reading { format, ..Reading::default() }.read(path))?.ok().as_ref().and_then(File::parse)
+            run(&ReadOptions { format, ..ReadOptions::default() }.read(path))?.ok().as_ref().and_then(File::parse)
         {
             warn_of_signature(path, &file);
         }
@@ -112,11 +113,12 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     let mut variables = None;
     if let Some(path) = described.uefi_variables.as_deref().filter(|_| described.uefi) {
         let file = run(&Cmd::read_sh(image::READ, [path]))?.ok().and_then(|output| File::parse(&output));
-        let size = file.and_then(|file| Reading::default().disk(&file, path, None).ok()).and_then(|disk| disk.bytes);
-        if size == Some(UEFI_VARIABLES) {
+        let size =
+            file.and_then(|file| ReadOptions::default().disk(&file, path, None).ok()).and_then(|disk| disk.bytes);
+        if size == Some(UEFI_VARIABLES_BYTES) {
             variables = Some(path);
         } else {
-            say(&format!(
+            print_message(&format!(
                 "warning: {path} can't be taken over: it is missing, or belongs to a firmware of another size. {} begins without boot entries: if it does not start, choose its boot file in the firmware's menu once",
                 vm.name
             ));
@@ -131,7 +133,7 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     let ending = if text.trim_start().starts_with('<') { "xml" } else { "cfg" };
     let file = format!("{}.{ending}", vm.name);
     for change in described.changes.iter().chain(&changes) {
-        say(&format!("{}: {change}", vm.name));
+        print_message(&format!("{}: {change}", vm.name));
     }
     let keys = keys.into_iter().chain([("definition".to_owned(), file.clone())]).collect();
     Ok(Some(Existing { keys, file: Some((file, text)) }))
@@ -139,7 +141,12 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
 
 /// For a guest from another hypervisor: returns the keys that select hardware for which the guest has drivers, and
 /// prints what will change.
-fn known_hardware(setup: &Setup, vm: &Vm, described: &Described, given: &[(String, String)]) -> Vec<(String, String)> {
+fn known_hardware(
+    setup: &Setup,
+    vm: &Vm,
+    described: &GuestDescription,
+    given: &[(String, String)],
+) -> Vec<(String, String)> {
     let is_kvm = setup.answers.hypervisor.kind == HypervisorKind::Kvm;
     let (is_windows, has_tpm) = (described.is_foreign_windows, described.packages.contains(&"tpm"));
     let wanted = [
@@ -163,7 +170,7 @@ fn known_hardware(setup: &Setup, vm: &Vm, described: &Described, given: &[(Strin
         has_tpm.then(|| "what its TPM holds is not taken over: have BitLocker's recovery key at hand".to_owned()),
     );
     for change in changes {
-        say(&format!("{}: {change}", vm.name));
+        print_message(&format!("{}: {change}", vm.name));
     }
     keys
 }
@@ -171,7 +178,7 @@ fn known_hardware(setup: &Setup, vm: &Vm, described: &Described, given: &[(Strin
 /// Warns if a raw image starts like another image format. Copied as raw data, such an image would not boot.
 fn warn_of_signature(path: &str, file: &File) {
     if let Some(format) = file.resembles() {
-        say(&format!(
+        print_message(&format!(
             "warning: {path} is copied as a raw disk, although it begins like a file of the format {format}; if it is one, and no guest has written that, add --disk-format auto"
         ));
     }
@@ -190,7 +197,7 @@ fn disks_of_ova(setup: &Setup, origin: &Origin, disks: &[ovf::Disk]) -> Vec<(Str
             ovf::Disk::File(name) => vec![
                 ("from", Some(origin.written(&setup.answers.nodes))),
                 ("sha256", origin.download.as_ref().and_then(|download| download.sha256.clone())),
-                ("format", origin.format.map(|format| format.word().to_owned())),
+                ("format", origin.format.map(|format| format.keyword().to_owned())),
                 ("member", several.then(|| name.clone())),
             ],
         };
@@ -202,7 +209,7 @@ fn disks_of_ova(setup: &Setup, origin: &Origin, disks: &[ovf::Disk]) -> Vec<(Str
 /// Returns the keys that describe the guest. The user's settings take precedence.
 fn keys(
     vm: &Vm,
-    described: &Described,
+    described: &GuestDescription,
     machine: &str,
     variables: Option<&str>,
     given: &[(String, String)],
@@ -260,19 +267,19 @@ pub(super) fn replaced(key: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::preflight::samples;
+    use crate::diagnosis::preflight::samples;
 
     #[test]
     fn an_existing_guest_becomes_keys_of_the_answers() {
         let vm = samples::answers().vms.remove(0);
-        let guest = Described {
+        let guest = GuestDescription {
             memory_mib: Some(4096),
             vcpus: Some(2),
             uefi: true,
             uefi_variables: None,
             disks: vec!["/srv/a.qcow2".to_owned(), "/dev/vg0/b".to_owned()],
             interfaces: vec![(None, Some("52:54:00:00:00:01".to_owned())), (Some("br-wan".to_owned()), None)],
-            ..Described::default()
+            ..GuestDescription::default()
         };
         let of = |given: &[(String, String)]| {
             let keys = keys(&vm, &guest, "node2", Some("/srv/VARS.fd"), given).map_err(|error| format!("{error:#}"))?;

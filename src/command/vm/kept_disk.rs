@@ -10,14 +10,14 @@ use crate::command::operation::{Consent, Operation, Options, Runner};
 use crate::exit::WrongUsage;
 use crate::node::{Output, Pair};
 use crate::pair::vm_id::VmId;
-use crate::plan::vm::{disk_is_gone, disk_is_there};
+use crate::plan::vm::{delete_disk_plan, disk_exists_query};
 use crate::run::failure::{Failure, refused, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
 
 /// Whether either node has a disk or a snapshot under this name.
 pub(crate) fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
-    let read = disk_is_there(&setup.answers, vm);
+    let read = disk_exists_query(&setup.answers, vm);
     Ok(pair.read_one([&read, &read]).map_err(unanswered(pair))?.iter().any(Output::ok))
 }
 
@@ -91,7 +91,7 @@ pub(crate) fn admit_new_entries(session: &mut Session<'_>) -> Result<Vec<String>
 /// Deletes the disk that a removed VM has left, and returns the exit code.
 pub(super) fn delete(setup: &Setup, vm: &str, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::begin(setup, &format!("vm remove {vm}"), options)?;
-    let session = runner.survey_even_one()?;
+    let session = runner.survey_allowing_absent()?;
     session.refuse_restoring(vm)?;
     refuse_importing(&session, vm)?;
     let in_use = format!("the cluster has a VM {vm} that the answers lack; to remove it, first put it back into them");
@@ -100,7 +100,7 @@ pub(super) fn delete(setup: &Setup, vm: &str, options: &Options<'_>) -> Result<u
         format!("The disk that the removed VM {vm} has left is deleted on both nodes, with its snapshots.");
     let operation = Operation {
         consent: Some(Consent::cluster(setup, &consequences)),
-        ..Operation::new(disk_is_gone(&setup.answers, vm), None)
+        ..Operation::new(delete_disk_plan(&setup.answers, vm), None)
     };
     runner.execute(&session, operation)
 }

@@ -8,7 +8,7 @@ use anyhow::Result;
 use crate::answers::load::{self, value};
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::exit::WrongUsage;
-use crate::run::config::Beside;
+use crate::run::config::CompanionFile;
 
 /// The options that name files, and so still have to be converted to keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -36,7 +36,7 @@ pub(super) fn complete(
     vm: &str,
     given: &Keys,
     files: &Files,
-) -> Result<(Keys, Option<Beside>), WrongUsage> {
+) -> Result<(Keys, Option<CompanionFile>), WrongUsage> {
     let mut keys = given.clone();
     for (_, value) in keys.iter_mut().filter(|(key, _)| key == "from" || key == "cd") {
         *value = load::with_machine(value);
@@ -51,7 +51,7 @@ pub(super) fn complete(
         let text = load::small_text(path, Path::new(".")).map_err(|why| WrongUsage(format!("--user-data: {why}")))?;
         Ok((format!("{vm}.user-data"), format!("{text}\n")))
     });
-    let user_data: Option<Beside> = user_data.transpose()?;
+    let user_data: Option<CompanionFile> = user_data.transpose()?;
     keys.extend(user_data.iter().map(|(name, _)| ("cloud_init.user_data".to_owned(), name.clone())));
 
     let cloud = keys.iter().any(|(key, _)| key.starts_with("cloud_init."));
@@ -99,7 +99,7 @@ mod tests {
     const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@desk";
 
     fn completed(given: &[(&str, &str)], files: &Files, bridges: &[&str]) -> Result<String, String> {
-        let mut answers = crate::judge::preflight::samples::answers();
+        let mut answers = crate::diagnosis::preflight::samples::answers();
         (answers.hypervisor.kind, answers.storage.layout) = (HypervisorKind::Kvm, Layout::DrbdPerVm);
         let network = |name: &&str| Network {
             bridge: (*name).to_owned(),

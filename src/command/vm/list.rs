@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::command::steps::columns;
-use crate::command::{print, print_json, say};
-use crate::judge::status::vm;
+use crate::command::{print, print_json, print_message};
+use crate::diagnosis::status::vm;
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd, Output, Pair};
 use crate::pair::cluster::CRM_MON;
@@ -77,12 +77,12 @@ pub(super) struct Snapshot<'a> {
 /// Exit code 4 if the cluster does not respond; 5 if neither node responds, or a node has the wrong host key or refuses
 /// the login.
 pub fn run(setup: &Setup, format: Format) -> Result<()> {
-    let listing = query_rest(&setup.answers, &setup.connect_what_answers()?, &setup.config()?.read_ahead)?;
+    let listing = query_rest(&setup.answers, &setup.connect_available_read_only()?, &setup.config()?.read_ahead)?;
     if format == Format::Json {
         return print_json(&format!("{}\n", serde_json::to_string_pretty(&listing)?));
     }
     for node in &listing.unreachable {
-        say(&format!("warning: {node} can't be reached; any snapshots there are not listed"));
+        print_message(&format!("warning: {node} can't be reached; any snapshots there are not listed"));
     }
     let any_address = listing.vms.iter().any(|vm| !vm.addresses.is_empty());
     let mut rows =
@@ -154,7 +154,7 @@ fn query_rest<'a>(answers: &'a Answers, pair: &Pair, ahead: &[Option<Outputs>; 2
             _ if lost => "unknown",
             "Started" if is_frozen => "frozen",
             "Started" => "runs",
-            "Stopped" if resource.is_to_stop() => "off",
+            "Stopped" if resource.is_target_stopped() => "off",
             other => other,
         });
         let mut snapshots = Vec::new();

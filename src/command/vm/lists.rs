@@ -63,7 +63,7 @@ impl Entry<'_> {
         edit::remove(&self.text, &self.path(&format!("disks[{place}]")))
     }
 
-    fn list_cards(&mut self) -> Result<()> {
+    fn convert_interfaces_to_list(&mut self) -> Result<()> {
         let bridge = self.take("bridge")?.filter(|_| !self.answers.vms[self.index].interfaces().is_empty());
         let mac = self.take("mac")?;
         [("bridge", bridge), ("mac", mac)].into_iter().try_for_each(|(key, value)| {
@@ -71,8 +71,8 @@ impl Entry<'_> {
         })
     }
 
-    pub(super) fn with_card(mut self, bridge: &str, mac: &str, pci_bus: Option<u16>) -> Result<String> {
-        self.list_cards()?;
+    pub(super) fn with_interface(mut self, bridge: &str, mac: &str, pci_bus: Option<u16>) -> Result<String> {
+        self.convert_interfaces_to_list()?;
         let card = format!("interfaces[{}]", self.answers.vms[self.index].interfaces().len());
         self.set(&format!("{card}.bridge"), bridge)?;
         self.set(&format!("{card}.mac"), mac)?;
@@ -80,8 +80,8 @@ impl Entry<'_> {
         Ok(self.text)
     }
 
-    pub(super) fn without_card(mut self, place: usize, id: &VmId) -> Result<String> {
-        self.list_cards()?;
+    pub(super) fn without_interface(mut self, place: usize, id: &VmId) -> Result<String> {
+        self.convert_interfaces_to_list()?;
         let vm = &self.answers.vms[self.index];
         let has_buses = self.answers.hypervisor.kind == HypervisorKind::Kvm && vm.definition().is_none();
         let cards = vm_macs(self.answers, vm, id).into_iter().zip(vm.pci_buses()).enumerate();
@@ -112,7 +112,9 @@ mod tests {
                         storage: { layout: drbd-per-vm, device: /dev/sdb }\nhypervisor: { kind: kvm }\nfencing: { method: ssh }\nvms:\n";
 
     fn read(text: &str) -> Answers {
-        load::unwritten(text, Path::new("answers"), Path::new("/nowhere"), &BTreeMap::new()).expect(text).answers
+        load::with_unsaved_secrets(text, Path::new("answers"), Path::new("/nowhere"), &BTreeMap::new())
+            .expect(text)
+            .answers
     }
 
     fn edited(text: &str, edit: impl FnOnce(Entry<'_>) -> Result<String>) -> String {
@@ -158,12 +160,12 @@ mod tests {
             ["bridge: br0", "bridge: none", "interfaces: [{ bridge: a }, { bridge: b, pci_bus: 1 }, { bridge: c }]"]
         {
             let text = format!("{PAIR}  - {{ name: web, {vm} }}\n");
-            let more = edited(&text, |entry| entry.with_card("br1", "02:00:00:00:00:01", Some(12)));
+            let more = edited(&text, |entry| entry.with_interface("br1", "02:00:00:00:00:01", Some(12)));
             assert_eq!(cards(&more), [cards(&text), vec![("02:00:00:00:00:01".to_owned(), 12)]].concat());
             for place in 0..cards(&more).len() {
                 let mut wanted = cards(&more);
                 wanted.remove(place);
-                assert_eq!(cards(&edited(&more, |entry| entry.without_card(place, &id))), wanted, "{vm}: {place}");
+                assert_eq!(cards(&edited(&more, |entry| entry.without_interface(place, &id))), wanted, "{vm}: {place}");
             }
         }
     }

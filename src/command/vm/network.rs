@@ -8,7 +8,7 @@ use dialoguer::Input;
 
 use crate::answers::{Answers, Vm};
 use crate::command::operation::Options;
-use crate::command::say;
+use crate::command::print_message;
 use crate::ui::report::{Format, style::Style};
 use crate::ui::theme::Theme;
 
@@ -25,8 +25,8 @@ pub(super) fn ask(answers: &Answers, vm: &str, options: &Options<'_>) -> Result<
     let Some(first) = known.first().filter(|_| has_user && options.format == Format::Text && !options.dry_run) else {
         return Ok(None);
     };
-    say(&format!("Which bridge does {vm} get: {}, or none? Enter takes {first}.", known.join(", ")));
-    let typed: String = Input::with_theme(&Theme::new(Style::here()))
+    print_message(&format!("Which bridge does {vm} get: {}, or none? Enter takes {first}.", known.join(", ")));
+    let typed: String = Input::with_theme(&Theme::new(Style::detect()))
         .allow_empty(true)
         .interact_on(&Term::stderr())
         .context("reading the answer")?;
@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn the_warning_names_a_bridge_that_another_vm_has() {
-        let mut answers = crate::judge::preflight::samples::answers();
+        let mut answers = crate::diagnosis::preflight::samples::answers();
         let lonely = Vm::new("web", VmSource::plain(128, 1, Disk::new(1 << 30, Image::Blank)));
         let mut connected = lonely.clone();
         if let VmSource::Made { interfaces, .. } = &mut connected.source {

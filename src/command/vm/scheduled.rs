@@ -12,13 +12,13 @@ use jiff::civil::DateTime;
 use super::query;
 use crate::answers::{Schedule, SnapshotSchedule};
 use crate::command::operation::{Options, Runner};
-use crate::command::{alone, say};
+use crate::command::{alone, print_message};
 use crate::exit;
 use crate::node::process::{self, Process};
 use crate::pair::lvm::snapshots::{self, LABEL, is_scheduled};
-use crate::pair::lvm::{self, GROUP, Lvm, PROMISED, usage};
+use crate::pair::lvm::{self, GROUP, Lvm, MAX_DISK_PERCENT, usage};
 use crate::plan::vm::VmOperation;
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 const SCHEDULES: &str = "/etc/hapair/snapshots.json";
@@ -60,7 +60,7 @@ pub fn run(is_first_node: bool, load: impl FnOnce() -> Result<Setup>, options: &
                 }
             }
             Err(why) => {
-                say(&format!("the snapshot of {vm} is tried again: {why:#}"));
+                print_message(&format!("the snapshot of {vm} is tried again: {why:#}"));
                 let earlier = fs::read_to_string(&missed).ok().and_then(|it| it.split(' ').next()?.parse().ok());
                 let since = earlier.unwrap_or_else(|| jiff::Timestamp::now().as_second());
                 fs::write(missed, format!("{since} {why:#}\n"))?;
@@ -80,11 +80,11 @@ fn label(every: Schedule, now: DateTime) -> String {
 fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options: &Options<'_>) -> Result<()> {
     let looking = Options { dry_run: true, ..options.clone() };
     let session = Runner::begin(setup, "vm snapshot", &looking)?
-        .live(&alone::connect, Needs::Present("it needs two equal copies"))?;
+        .live(&alone::connect, RequiredNodes::Present("it needs two equal copies"))?;
     let vm = query(&session, name)?;
     let is_full = vm.disks.iter().flat_map(|disks| &disks.lvm).filter_map(Lvm::pool).any(|pool| pool.used >= TOO_FULL);
     // Skip a stopped guest: its snapshots would push out those from before whatever problem it has.
-    if vm.view.resources.iter().any(|it| it.id == name && it.is_to_stop()) {
+    if vm.view.resources.iter().any(|it| it.id == name && it.is_target_stopped()) {
         return Ok(());
     }
     ensure!(vm.runs_on().is_some(), "the VM does not run");
@@ -110,12 +110,13 @@ fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options:
 /// because a full pool stops all VMs.
 fn make_room() {
     let is_full = || {
-        usage::parse(&Process::new(usage::read().argv).output()).is_some_and(|it| it.data.max(it.metadata) >= PROMISED)
+        usage::parse(&Process::new(usage::read().argv).output())
+            .is_some_and(|it| it.data.max(it.metadata) >= MAX_DISK_PERCENT)
     };
     if !is_full() {
         return;
     }
-    let (pool, mut snapshots) = (Lvm::parse(&Process::new(lvm::look("").argv).output()), BTreeMap::<_, Vec<_>>::new());
+    let (pool, mut snapshots) = (Lvm::parse(&Process::new(lvm::query("").argv).output()), BTreeMap::<_, Vec<_>>::new());
     for volume in &pool.volumes {
         if let Some((vm, label)) = snapshots::of_volume(&volume.name) {
             snapshots.entry((label, vm)).or_default().push(format!("{GROUP}/{}", volume.name));
@@ -127,8 +128,13 @@ fn make_room() {
     };
     snapshots.retain(|(label, vm), _| is_scheduled(label) && !is_rolled_back(vm));
     for ((label, vm), volumes) in snapshots.into_iter().take_while(|_| is_full()) {
-        say(&match volumes.iter().try_for_each(|volume| process::run(&["lvremove", "-q", "-y", volume]).map(drop)) {
-            Ok(()) => format!("the snapshot {label} of {vm} has given way: the pool is {PROMISED} % full or more"),
+        print_message(&match volumes
+            .iter()
+            .try_for_each(|volume| process::run(&["lvremove", "-q", "-y", volume]).map(drop))
+        {
+            Ok(()) => {
+                format!("the snapshot {label} of {vm} has given way: the pool is {MAX_DISK_PERCENT} % full or more")
+            }
             Err(why) => format!("the snapshot {label} of {vm} can't give way: {why}"),
         });
     }

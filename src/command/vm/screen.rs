@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result};
 
 use super::console::{hypervisor, not_running};
 use super::list;
-use crate::command::{print, say};
+use crate::command::{print, print_message};
 use crate::exit::WrongUsage;
 use crate::node::{At, Cmd, interactive};
 use crate::run::failure::{refused, unreachable};
@@ -33,7 +33,7 @@ pub fn run(setup: &Setup, name: &str, port: Option<u16>) -> Result<u8> {
     }
     let (at, _) = locate(setup, name)?;
     let listener = listen(port)?;
-    say(&format!(
+    print_message(&format!(
         "The screen of {name} on {}, for a VNC viewer that you start on this machine. Ctrl-C ends this.",
         setup.answers.names()[at]
     ));
@@ -42,12 +42,12 @@ pub fn run(setup: &Setup, name: &str, port: Option<u16>) -> Result<u8> {
         loop {
             let (viewer, _) = listener.accept().context("waiting for a viewer")?;
             if !owner(&viewer).is_some_and(|user| callers().contains(&user)) {
-                say("A viewer was refused: it does not run under your user id.");
+                print_message("A viewer was refused: it does not run under your user id.");
                 continue;
             }
             scope.spawn(|| match locate(setup, name).and_then(|place| relay(setup, &place, viewer.into())) {
-                Ok(()) => say(&format!("A viewer has left {name}. If the VM has moved, connect again.")),
-                Err(error) => say(&format!("{error:#}")),
+                Ok(()) => print_message(&format!("A viewer has left {name}. If the VM has moved, connect again.")),
+                Err(error) => print_message(&format!("{error:#}")),
             });
         }
     })
@@ -106,7 +106,7 @@ fn listen(port: Option<u16>) -> Result<TcpListener, WrongUsage> {
 /// # Errors
 /// Exit code 4 if the VM is not running or has no screen, 5 if a node can't be reached.
 pub fn locate(setup: &Setup, name: &str) -> Result<(At, String)> {
-    let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
+    let (answers, pair) = (&setup.answers, setup.connect_available_read_only()?);
     let listing = list::query(answers, &pair)?;
     let (state, node) = listing.state_of(name);
     let host = At::BOTH.into_iter().find(|at| state == "runs" && node == Some(answers.names()[*at]));

@@ -8,7 +8,7 @@ use crate::answers::{Answers, Firmware, OnHang, Os, Vm, VmSource, written};
 use crate::command::status::overview::of_vm;
 use crate::command::steps::columns;
 use crate::command::{print, print_json};
-use crate::judge::status::ClusterStatus;
+use crate::diagnosis::status::ClusterStatus;
 use crate::pair::vm_id::VmId;
 use crate::plan::variables::vm_macs;
 use crate::run::setup::Setup;
@@ -28,10 +28,10 @@ fn property(label: &'static str, text: impl Into<String>, key: &'static str, val
 
 /// Prints a VM's details. Fails with exit code 2 for an unknown VM, and otherwise like [`list::run`].
 pub fn run(setup: &Setup, name: &str, format: Format) -> Result<()> {
-    let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
+    let (answers, pair) = (&setup.answers, setup.connect_available_read_only()?);
     let listing = list::query(answers, &pair)?;
     let row = listing.row(name).ok_or_else(|| super::unknown(setup, name))?;
-    let status = ClusterStatus::look(answers, &pair);
+    let status = ClusterStatus::query(answers, &pair);
     let vm = status.vms.iter().find(|vm| vm.name == name).ok_or_else(|| super::unknown(setup, name))?;
     let seen = of_vm(&status, answers.names(), answers.vm(name), vm);
     let mut all = vec![
@@ -42,7 +42,7 @@ pub fn run(setup: &Setup, name: &str, format: Format) -> Result<()> {
         property("live migration", seen.mobility.text, "bound", &vm.bound),
         property("mirror", &seen.mirror.text, "mirror", &seen.mirror.text),
     ];
-    let id = crate::judge::status::vm::id(&status.nodes, name);
+    let id = crate::diagnosis::status::vm::id(&status.nodes, name);
     all.extend(answers.vm(name).into_iter().flat_map(|own| [hardware(answers, own, &id), policy(own)]).flatten());
     let backup = status.backups.iter().find(|it| it.vm == name);
     all.extend([
@@ -82,10 +82,10 @@ fn hardware(answers: &Answers, vm: &Vm, id: &VmId) -> Vec<Property> {
         property("TPM", if own.tpm { "yes" } else { "" }, "tpm", own.tpm),
         property("disks", disks, "disk_bytes", &sizes),
         property("", "", "disk_numbers", numbers),
-        property("disk bus", vm.devices.disk_bus.word(), "disk_bus", vm.devices.disk_bus),
+        property("disk bus", vm.devices.disk_bus.keyword(), "disk_bus", vm.devices.disk_bus),
         property("CDs", cds.join(", "), "cds", &cds),
         property("network", network, "interfaces", cards),
-        property("card model", vm.devices.nic_model.word(), "nic_model", vm.devices.nic_model),
+        property("card model", vm.devices.nic_model.keyword(), "nic_model", vm.devices.nic_model),
     ]
 }
 

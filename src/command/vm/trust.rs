@@ -22,7 +22,7 @@ const DIGITS: usize = 24;
 /// The confirmation word starts with the VM's name, so it also gives any consent that the operation needs anyway.
 pub(crate) fn ask_about_host<'a>(before: &Answers, vm: &'a Vm, operation: &mut Operation<'a>) {
     let text = |vm: &Vm| vm.definition().map(|own| own.text.clone());
-    let found = reach::of_host(language(before), vm);
+    let found = reach::host_access_findings(language(before), vm);
     if found.is_empty() || before.vms.iter().any(|known| text(known) == text(vm)) {
         return;
     }

@@ -7,13 +7,13 @@ use serde_json::Value;
 use super::{ACKS, ID};
 use crate::answers::{Answers, Disk, HypervisorKind, Image, Vm, VmSource};
 use crate::drill::mirror::Mirror;
-use crate::drill::order::Order;
+use crate::drill::order::DrillCommand;
 use crate::node::{At, Cmd};
 use crate::pair::lvm::GROUP;
 use crate::plan::Plan;
 use crate::plan::secrets::Secrets;
 use crate::plan::step::Catalog;
-use crate::plan::variables::Source;
+use crate::plan::variables::VariableSource;
 use crate::run::setup::{Setup, Survey};
 
 const STEP: &str = include_str!("counter.yaml");
@@ -65,14 +65,14 @@ impl Counter {
         let (platform, found) = (&survey.platform, &survey.found);
         let mut all = setup.answers.clone();
         all.vms.push(vm());
-        let source = Source { answers: &all, platform, secrets: &secrets, found };
+        let source = VariableSource { answers: &all, platform, secrets: &secrets, found };
         let mirrors = source.vms().iter().map(mirror).collect::<Option<_>>();
         // The plan contains only the counter, which runs as a plain process whatever hypervisor runs the VMs.
         let mut answers = Answers { vms: vec![vm()], ..setup.answers.clone() };
         answers.hypervisor.kind = HypervisorKind::StandIn;
         let step = serde_yaml::from_str(STEP).context("the counter's step")?;
         let catalog = Catalog { steps: vec![step], platforms: Vec::new(), sources: Vec::new() };
-        let source = Source { answers: &answers, platform, secrets: &secrets, found };
+        let source = VariableSource { answers: &answers, platform, secrets: &secrets, found };
         Ok(Self {
             plan: Plan::build(&catalog, &setup.templates, &source)?,
             mirrors: mirrors.context("the VMs have no mirrors")?,
@@ -86,12 +86,12 @@ fn mirror(vm: &Value) -> Option<Mirror> {
     Some(Mirror { resource: vm["mirror"].as_str()?.to_owned(), port, minor })
 }
 
-pub(super) fn remove(stand_ins: bool) -> Vec<Order> {
+pub(super) fn remove(stand_ins: bool) -> Vec<DrillCommand> {
     let programs = ["/usr/local/sbin/hapair-stand-in", "/usr/lib/ocf/resource.d/hapair/counter"];
     let files = [ID, GROUP, ACKS].into_iter().chain(programs.into_iter().filter(|_| !stand_ins));
     let remove_on = |at| {
         let typed = format!("drbdadm down vm-{ID}; lvremove {GROUP}/vm-{ID}; rm its files");
-        Order::new(at, typed, Cmd::write_sh(REMOVE, files.clone()))
+        DrillCommand::new(at, typed, Cmd::write_sh(REMOVE, files.clone()))
     };
     At::BOTH.map(remove_on).to_vec()
 }
@@ -110,8 +110,8 @@ mod tests {
         let here = std::path::Path::new("pair.yaml");
         let answers = text(file, here, here, &|_| None, Values::Leave).unwrap().answers;
         let folder = tempfile::tempdir().unwrap();
-        let places = GlobalOptions { state_dir: Some(folder.path().into()), ..GlobalOptions::default() };
-        let setup = Setup::new(answers, places).unwrap();
+        let global_options = GlobalOptions { state_dir: Some(folder.path().into()), ..GlobalOptions::default() };
+        let setup = Setup::new(answers, global_options).unwrap();
         let (platform, mut found) = setup.offline().unwrap();
         found.drbd_minors = [("vm-web", 1), ("vm-db", 4)].map(|(name, minor)| (name.to_owned(), minor)).into();
         let facts = [Facts::default(), Facts::default()];

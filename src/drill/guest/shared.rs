@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::{ACKS, ID, PER_SECOND};
 use crate::answers::Start;
-use crate::drill::order::Order;
+use crate::drill::order::DrillCommand;
 use crate::node::{At, Cmd, quote};
 use crate::plan::platform::Platform;
 use crate::run::setup::Setup;
@@ -27,7 +27,7 @@ fn agent(platform: &Platform) -> String {
 ///
 /// # Errors
 /// When a template can't be rendered.
-pub fn start(setup: &Setup, platform: &Platform) -> Result<Vec<Order>> {
+pub fn start(setup: &Setup, platform: &Platform) -> Result<Vec<DrillCommand>> {
     let agent = agent(platform);
     let text = setup.templates.render("stand-in/StandIn.tera", &json!({"version": env!("CARGO_PKG_VERSION")}))?;
     let storage = &setup.answers.storage;
@@ -36,25 +36,25 @@ pub fn start(setup: &Setup, platform: &Platform) -> Result<Vec<Order>> {
         &json!({
             "dir": folder(setup),
             "per_second": PER_SECOND,
-            "pace": setup.answers.pace(),
+            "pace": setup.answers.timeout_factor(),
             "acks": ACKS,
             "resource": storage.resource,
             "start": if storage.start == Start::Cluster { "cluster" } else { "script" },
         }),
     )?;
-    let mut orders: Vec<Order> = At::BOTH
+    let mut orders: Vec<DrillCommand> = At::BOTH
         .into_iter()
         .map(|at| {
             let write = Cmd::write_sh(WRITE, [agent.clone()]).stdin(text.clone());
-            Order::new(at, format!("write {agent}, the counter's resource agent"), write)
+            DrillCommand::new(at, format!("write {agent}, the counter's resource agent"), write)
         })
         .collect();
     let make = Cmd::write_sh(
         "grep -qF \" $1 ocfs2 \" /proc/mounts || { echo \"$1 is not mounted\" >&2; exit 1; }; mkdir -p \"$2\"",
         [storage.mount.clone(), folder(setup)],
     );
-    orders.push(Order::new(At::First, format!("mkdir {}", folder(setup)), make));
-    orders.push(Order::new(
+    orders.push(DrillCommand::new(At::First, format!("mkdir {}", folder(setup)), make));
+    orders.push(DrillCommand::new(
         At::First,
         format!("cibadmin -M -c: add the resource {ID}, which counts {PER_SECOND} times a second"),
         Cmd::write(["cibadmin", "-M", "-c", "-o", "configuration", "--xml-pipe"]).stdin(objects),
@@ -62,12 +62,13 @@ pub fn start(setup: &Setup, platform: &Platform) -> Result<Vec<Order>> {
     Ok(orders)
 }
 
-pub(super) fn remove(setup: &Setup, platform: &Platform, stand_ins: bool) -> Vec<Order> {
+pub(super) fn remove(setup: &Setup, platform: &Platform, stand_ins: bool) -> Vec<DrillCommand> {
     let folder = folder(setup);
     let clean = Cmd::write_sh("rm -f \"$1/ticks\" && { [ ! -d \"$1\" ] || rmdir \"$1\"; }", [folder.clone()]);
-    let mut orders = vec![Order::new(At::First, format!("rm -r {folder}"), clean)];
+    let mut orders = vec![DrillCommand::new(At::First, format!("rm -r {folder}"), clean)];
     let files: Vec<String> = (!stand_ins).then(|| agent(platform)).into_iter().chain([ACKS.to_owned()]).collect();
-    let remove = |at| Order::new(at, format!("rm {}", files.join(" ")), Cmd::write_sh("rm -f \"$@\"", files.clone()));
+    let remove =
+        |at| DrillCommand::new(at, format!("rm {}", files.join(" ")), Cmd::write_sh("rm -f \"$@\"", files.clone()));
     orders.extend(At::BOTH.map(remove));
     orders
 }

@@ -1,6 +1,6 @@
 use super::*;
 use crate::answers::load::{Secrets, text};
-use crate::run::outcome::{Done, Part, Pause};
+use crate::run::outcome::{ExecutedCommand, Part, Pause};
 use crate::run::setup::GlobalOptions;
 
 fn setup() -> Setup {
@@ -19,14 +19,14 @@ fn head() -> Head {
     }
 }
 
-fn moment(at: f64, lane: &str, state: &str, good: bool) -> Moment {
-    Moment { at, lane: lane.to_owned(), state: state.to_owned(), good }
+fn moment(at: f64, lane: &str, state: &str, good: bool) -> StateChange {
+    StateChange { at, lane: lane.to_owned(), state: state.to_owned(), good }
 }
 
 fn power() -> Outcome {
     Outcome {
         began: jiff::Timestamp::UNIX_EPOCH,
-        commands: vec![Done { node: "node1".to_owned(), command: "echo b >/proc/sysrq-trigger".to_owned() }],
+        commands: vec![ExecutedCommand { node: "node1".to_owned(), command: "echo b >/proc/sysrq-trigger".to_owned() }],
         seconds: 100.0,
         seconds_without_service: 31.25,
         pauses: vec![Pause { from: 1.0, to: 32.25 }],
@@ -46,12 +46,12 @@ fn power() -> Outcome {
         ],
         ..Outcome::skipped(Part::Power, "")
     }
-    .judged(Vec::new())
+    .evaluated(Vec::new())
 }
 
 #[test]
 fn the_page_is_the_one_that_was_reviewed() {
-    let failed = Outcome { lost: 2, ..power() }.judged(vec!["</script><script>alert(1)</script>".to_owned()]);
+    let failed = Outcome { lost: 2, ..power() }.evaluated(vec!["</script><script>alert(1)</script>".to_owned()]);
     let skipped = Outcome {
         began: jiff::Timestamp::UNIX_EPOCH,
         ..Outcome::skipped(Part::BothLinks, "fencing by SSH goes over the links")

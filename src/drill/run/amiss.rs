@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use crate::diagnosis::status::problem::Kind;
 use crate::drill::capabilities::Capabilities;
-use crate::judge::status::trouble::Kind;
-use crate::run::outcome::{Moment, Outcome, Part};
+use crate::run::outcome::{Outcome, Part, StateChange};
 
 /// Lists everything that went wrong, one sentence each. `nodes`: the node with the fault, then its peer.
 pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], capabilities: &Capabilities) -> Vec<String> {
@@ -49,7 +49,7 @@ pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], capabilities: &Capabi
 }
 
 /// Whether a VM has moved from one node to the other. In the lane of a VM, the state is the node that it runs on.
-fn has_moved(story: &[Moment], from: &str, to: &str) -> bool {
+fn has_moved(story: &[StateChange], from: &str, to: &str) -> bool {
     story.iter().enumerate().any(|(index, moment)| {
         moment.state == to && story[..index].iter().any(|before| before.lane == moment.lane && before.state == from)
     })
@@ -113,8 +113,9 @@ mod tests {
 
     #[test]
     fn a_vm_that_moved_is_a_takeover_even_if_the_counter_stayed() {
-        let moment = |at: f64, state: &str| Moment { at, lane: "vm01".to_owned(), state: state.to_owned(), good: true };
-        let judged = |part: Part, story: &[Moment]| {
+        let moment =
+            |at: f64, state: &str| StateChange { at, lane: "vm01".to_owned(), state: state.to_owned(), good: true };
+        let judged = |part: Part, story: &[StateChange]| {
             let words = vec!["node2".to_owned()];
             let skipped = Outcome::skipped(part, "");
             let outcome = Outcome { booted: words.clone(), served_by: words, story: story.to_vec(), ..skipped };

@@ -1,19 +1,23 @@
 //! Live-migrates VMs, and determines from the cluster's history how they got from one node to the other.
 
 use super::super::migration::Migration;
-use super::super::watch::Now;
+use super::super::watch::PairSnapshot;
 use super::{Drill, Stop};
 use crate::answers::Answers;
 use crate::node::At;
 use crate::run::engine::Ended;
 use crate::run::event::Event;
-use crate::run::outcome::Done;
+use crate::run::outcome::ExecutedCommand;
 
 impl Drill<'_> {
     /// Runs a live migration and adds it to `commands`. Returns the reason if the migration failed.
-    pub(super) fn migrate(&self, migration: &Migration, commands: &mut Vec<Done>) -> Result<Option<String>, Stop> {
-        let (node, command) = (self.name(migration.to.peer()), migration.typed(&self.setup.answers));
-        commands.push(Done { node: node.clone(), command: command.clone() });
+    pub(super) fn migrate(
+        &self,
+        migration: &Migration,
+        commands: &mut Vec<ExecutedCommand>,
+    ) -> Result<Option<String>, Stop> {
+        let (node, command) = (self.name(migration.to.peer()), migration.command_line(&self.setup.answers));
+        commands.push(ExecutedCommand { node: node.clone(), command: command.clone() });
         (self.emit)(&Event::Command { node, command: command.clone() })?;
         match migration.run(self.setup, self.pair, self.cancel)? {
             Ok(Ended::Done { .. }) => Ok(None),
@@ -36,7 +40,7 @@ pub(super) struct Move {
 }
 
 /// Determines how each VM in `vms` got to the node that is paired with it.
-pub(super) fn find(answers: &Answers, now: &Now, vms: &[(&str, At)]) -> Vec<Move> {
+pub(super) fn find(answers: &Answers, now: &PairSnapshot, vms: &[(&str, At)]) -> Vec<Move> {
     let name = |at: At| answers.nodes[at].name.clone();
     let moved = |(vm, to): &(&str, At)| {
         let nodes = [name(to.peer()), name(*to)];
@@ -54,7 +58,7 @@ impl Move {
     }
 
     /// The move as text for the user.
-    pub(super) fn words(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let how = match &self.task {
             Some(_) if self.live() => "live",
             Some(_) => "stopped and started again",
@@ -65,7 +69,7 @@ impl Move {
     }
 
     /// What is wrong with the move, on a pair whose hypervisor supports live migration.
-    pub(super) fn amiss(&self) -> Option<String> {
+    pub(super) fn problem(&self) -> Option<String> {
         if self.live() {
             return None;
         }

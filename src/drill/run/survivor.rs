@@ -1,14 +1,14 @@
 //! Queries the surviving node for the timeline of its failover.
 
-use super::super::watch::Now;
+use super::super::watch::PairSnapshot;
 use super::super::{guest, takeover};
 use super::Drill;
 use crate::node::At;
-use crate::run::outcome::Takeover;
+use crate::run::outcome::Failover;
 
 impl Drill<'_> {
     /// The timeline of the failover. `zero` is the time of the fault. `None` unless exactly one node has rebooted.
-    pub(super) fn takeover(&self, before: &Now, after: &Now, zero: f64) -> Option<Takeover> {
+    pub(super) fn failover(&self, before: &PairSnapshot, after: &PairSnapshot, zero: f64) -> Option<Failover> {
         let stayed = |at: At| before.boot_ids[at] == after.boot_ids[at];
         let survivor = At::BOTH.into_iter().find(|at| stayed(*at) && !stayed(at.peer()))?;
         let output = self.pair.at(survivor).exec(&takeover::read(self.watch.time() - zero)).ok()?;

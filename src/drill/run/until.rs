@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use super::super::guest;
 use super::super::stage::Until;
-use super::super::watch::Now;
+use super::super::watch::PairSnapshot;
 use super::moved::{self, Move};
-use super::{Drill, HEALTHY, Stop, serving};
+use super::{Drill, RECOVERY_TIMEOUT, Stop, serving};
 use crate::answers::{Answers, Vm};
-use crate::judge::status::trouble::Kind;
+use crate::diagnosis::status::problem::Kind;
 use crate::node::At;
 use crate::run::outcome::Part;
 
@@ -22,7 +22,7 @@ const LATE_QUERY: f64 = 20.0;
 const AMBUSH: f64 = 360.0;
 
 /// Maximum seconds for which the counter can go on writing in space that it already has.
-const STAND: f64 = 300.0;
+const BLOCK_TIMEOUT: f64 = 300.0;
 /// After this many seconds of silence the counter counts as blocked.
 const SILENT: f64 = 5.0;
 
@@ -32,7 +32,7 @@ impl Drill<'_> {
         &self,
         part: Part,
         until: Until,
-        before: &Now,
+        before: &PairSnapshot,
         seen: &mut Vec<String>,
     ) -> Result<Vec<String>, Stop> {
         let began = self.watch.time();
@@ -40,31 +40,33 @@ impl Drill<'_> {
         match until {
             Until::Left(from) => {
                 let what = format!("everything to leave {}", self.name(from));
-                self.gone_to(part, &what, |_| from.peer(), before, seen)?;
+                self.wait_for_placement(part, &what, |_| from.peer(), before, seen)?;
             }
             Until::Swapped => {
-                let moves = self.gone_to(part, "everything to move to the other node", At::peer, before, seen)?;
+                let moves =
+                    self.wait_for_placement(part, "everything to move to the other node", At::peer, before, seen)?;
                 return Ok(self.moved(&moves, seen));
             }
             Until::Back => {
-                let moves = self.gone_to(part, "everything to move back", |was| was, before, seen)?;
+                let moves = self.wait_for_placement(part, "everything to move back", |was| was, before, seen)?;
                 return Ok(self.moved(&moves, seen));
             }
             Until::Booted(at) => {
                 let what = format!("{} to reboot", self.name(at));
-                let booted = self.wait(part.id(), &what, HEALTHY, |now| reboot_result(part, before, now, at, began))?;
+                let booted =
+                    self.wait(part.id(), &what, RECOVERY_TIMEOUT, |now| reboot_result(part, before, now, at, began))?;
                 if !booted.ok_or_else(|| self.not_healthy(part))? {
                     let node = self.name(at);
                     seen.push(format!("the power of {node} was not cut: no migration was seen to reach that phase"));
                 }
             }
-            Until::Answered { least, most } => {
+            Until::ServiceRuns { least, most } => {
                 self.wait(part.id(), "the service to continue", most, |now| {
                     (now.at - began >= least && continues(now)).then_some(())
                 })?;
             }
             Until::Restarted { least, most } => {
-                let missing = |now: &Now| -> Vec<String> {
+                let missing = |now: &PairSnapshot| -> Vec<String> {
                     let vms = answers.vms.iter().map(|vm| vm.name.as_str());
                     vms.filter(|vm| before.host(answers, vm).is_some() && !restarted(answers, before, now, vm))
                         .map(str::to_owned)
@@ -82,12 +84,12 @@ impl Drill<'_> {
                     );
                 }
             }
-            Until::Stands(seconds) => {
-                let silent = |now: &Now| now.acknowledged.is_none_or(|(at, _)| now.at - at > SILENT);
-                let stands =
-                    self.wait(part.id(), "all writes to be blocked", STAND, |now| silent(now).then_some(now.at))?;
+            Until::WritesBlocked(seconds) => {
+                let silent = |now: &PairSnapshot| now.acknowledged.is_none_or(|(at, _)| now.at - at > SILENT);
+                let stands = self
+                    .wait(part.id(), "all writes to be blocked", BLOCK_TIMEOUT, |now| silent(now).then_some(now.at))?;
                 match stands {
-                    None => seen.push(format!("writes were still not blocked after {STAND:.0} s")),
+                    None => seen.push(format!("writes were still not blocked after {BLOCK_TIMEOUT:.0} s")),
                     Some(since) => {
                         let what = "some time to pass with all writes blocked";
                         self.wait(part.id(), what, seconds + LATE_QUERY, |now| {
@@ -101,7 +103,7 @@ impl Drill<'_> {
                 // Querying nodes that can't communicate with each other can take long. Waiting a little longer than
                 // planned does no harm.
                 self.wait(part.id(), "some time to pass in which nothing may happen", seconds + LATE_QUERY, |now| {
-                    taken.extend(taken_over(answers, before, now));
+                    taken.extend(failed_over(answers, before, now));
                     (now.at - began >= seconds && self.watch.noticed().contains(&Kind::NodeUnclean)).then_some(())
                 })?;
                 let nodes = self.watch.ledger().nodes(began, self.watch.time());
@@ -126,12 +128,12 @@ impl Drill<'_> {
 
     /// Waits until the counter and each VM run on their new node, which `goal` derives from their node in `before`.
     /// Returns how the VMs got there.
-    fn gone_to(
+    fn wait_for_placement(
         &self,
         part: Part,
         what: &str,
         goal: impl Fn(At) -> At,
-        before: &Now,
+        before: &PairSnapshot,
         seen: &mut Vec<String>,
     ) -> Result<Vec<Move>, Stop> {
         let answers = &self.setup.answers;
@@ -161,19 +163,19 @@ impl Drill<'_> {
     /// failure.
     fn moved(&self, moves: &[Move], seen: &mut Vec<String>) -> Vec<String> {
         if self.capabilities.live {
-            seen.extend(moves.iter().filter_map(Move::amiss));
+            seen.extend(moves.iter().filter_map(Move::problem));
         }
-        moves.iter().map(Move::words).collect()
+        moves.iter().map(Move::describe).collect()
     }
 }
 
-fn has_rebooted(before: &Now, now: &Now, at: At) -> bool {
+fn has_rebooted(before: &PairSnapshot, now: &PairSnapshot, at: At) -> bool {
     let new = &now.boot_ids[at];
     new.is_some() && *new != before.boot_ids[at]
 }
 
 /// Whether the node has rebooted after a fault at `began`; `None` while a reboot is still possible.
-fn reboot_result(part: Part, before: &Now, now: &Now, at: At, began: f64) -> Option<bool> {
+fn reboot_result(part: Part, before: &PairSnapshot, now: &PairSnapshot, at: At, began: f64) -> Option<bool> {
     if has_rebooted(before, now, at) {
         return Some(true);
     }
@@ -182,14 +184,14 @@ fn reboot_result(part: Part, before: &Now, now: &Now, at: At, began: f64) -> Opt
 
 /// Whether the service continues and no node is waiting to be fenced. Without the second condition, the links would
 /// come back in the middle of the fencing, and until then the service may still run on the node that is to be fenced.
-fn continues(now: &Now) -> bool {
+fn continues(now: &PairSnapshot) -> bool {
     now.serves() && !now.has(Kind::NodeUnclean)
 }
 
 /// Whether a killed VM runs again. The VM must have been started since the kill, so its start time has to differ from
 /// the start time in `before`.
-fn restarted(answers: &Answers, before: &Now, now: &Now, vm: &str) -> bool {
-    let since = |now: &Now| {
+fn restarted(answers: &Answers, before: &PairSnapshot, now: &PairSnapshot, vm: &str) -> bool {
+    let since = |now: &PairSnapshot| {
         let vms = now.status.iter().flat_map(|status| &status.vms);
         vms.filter(|seen| seen.name == vm).find_map(|seen| seen.since.clone())
     };
@@ -200,9 +202,9 @@ fn restarted(answers: &Answers, before: &Now, now: &Now, vm: &str) -> bool {
 
 /// The VMs that ran on one node before, and that the other node now reports running itself. Nodes that can't
 /// communicate contradict each other, but each node knows what it has started itself.
-fn taken_over(answers: &Answers, before: &Now, now: &Now) -> Vec<(String, At)> {
+fn failed_over(answers: &Answers, before: &PairSnapshot, now: &PairSnapshot) -> Vec<(String, At)> {
     let vms = answers.vms.iter().filter_map(|vm| Some((vm.name.clone(), before.host(answers, &vm.name)?.peer())));
-    vms.filter(|(vm, at)| now.says_to_run(*at, answers, vm)).collect()
+    vms.filter(|(vm, at)| now.reports_running(*at, answers, vm)).collect()
 }
 
 #[cfg(test)]

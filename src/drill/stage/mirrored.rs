@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{CUT, ScenarioContext, Stage, Until, timer};
 use crate::drill::guest;
-use crate::drill::order::Order;
+use crate::drill::order::DrillCommand;
 use crate::node::{At, Cmd};
 use crate::pair::lvm::{GROUP, POOL};
 use crate::plan::variables;
@@ -32,7 +32,7 @@ const PHASES: [(&str, bool); 6] = [
 impl ScenarioContext<'_> {
     /// Migrates the counter and all VMs on its node, and causes a power failure on one of the two nodes during the
     /// migration.
-    pub(super) fn power_cuts_in_a_move(&self) -> Vec<Stage> {
+    pub(super) fn power_failures_during_migration(&self) -> Vec<Stage> {
         let from = self.serving;
         let minor = self.mirrors.last().map_or(0, |mirror| mirror.minor).to_string();
         let going = self.vms.iter().filter(|(_, at)| *at == from).map(|(id, _)| id.as_str());
@@ -43,7 +43,7 @@ impl ScenarioContext<'_> {
                 let victim = if source { from } else { from.peer() };
                 let wait = Cmd::write(["perl", "-e", AMBUSH, phase, guest::ID, &minor]);
                 let typed = format!("echo b >/proc/sysrq-trigger, once the migration reaches the phase `{phase}`");
-                let mut orders = vec![Order::new(victim, typed, wait.timeout(Duration::from_secs(320)))];
+                let mut orders = vec![DrillCommand::new(victim, typed, wait.timeout(Duration::from_secs(320)))];
                 orders.extend(going.iter().map(|id| ban(victim.peer(), id, self.name(from))));
                 Stage { orders, migrations: Vec::new(), plugs: &[], until: Until::Booted(victim) }
             })
@@ -60,22 +60,22 @@ impl ScenarioContext<'_> {
         let counter = variables::mirror(guest::ID);
         let fill = At::BOTH.map(|at| {
             let fill = Cmd::write_sh(FILL, [GROUP, POOL, FILLING, &counter]).timeout(Duration::from_secs(FILLS));
-            Order::new(at, format!("fill the pool {GROUP}/{POOL} with {volume}"), fill)
+            DrillCommand::new(at, format!("fill the pool {GROUP}/{POOL} with {volume}"), fill)
         });
         // Filling writes all free space, which takes a while, so the timer is long during the fill and shortened
         // afterwards.
         let orders = [back(2 * FILLS), fill, back(CUT)].into_iter().flatten().collect();
-        Stage { orders, migrations: Vec::new(), plugs: &[], until: Until::Stands(FULL) }
+        Stage { orders, migrations: Vec::new(), plugs: &[], until: Until::WritesBlocked(FULL) }
     }
 }
 
 /// Only starts a migration. `hapair vm move` would wait for the migration to finish, which the power failure is meant
 /// to prevent.
-fn ban(on: At, id: &str, from: &str) -> Order {
+fn ban(on: At, id: &str, from: &str) -> DrillCommand {
     // Ban the resource from its node instead of preferring the other node: with a stickiness of INFINITY a resource
     // ignores preferences.
     let words = ["crm_resource", "--ban", "--resource", id, "--node", from, "--lifetime", "PT30M"];
-    Order::plain(on, Cmd::write(words))
+    DrillCommand::plain(on, Cmd::write(words))
 }
 
 #[cfg(test)]
@@ -87,8 +87,8 @@ mod tests {
     fn power_is_cut_where_the_phase_is_seen_and_the_other_node_starts_the_migration() {
         let answers = answers();
         let vms = [("vm01".to_owned(), At::First), ("vm02".to_owned(), At::Second)];
-        let stages =
-            ScenarioContext { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] }.power_cuts_in_a_move();
+        let stages = ScenarioContext { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] }
+            .power_failures_during_migration();
         for (stage, victim) in stages.iter().zip([At::First, At::Second, At::First, At::Second, At::First, At::Second])
         {
             assert_eq!(stage.until, Until::Booted(victim));

@@ -21,9 +21,9 @@ pub enum AlertsCommand {
     Check,
 }
 
-pub(crate) fn run(args: &OperationArgs, places: GlobalOptions, order: AlertsCommand) -> anyhow::Result<u8> {
-    let source = needed(args.answers.clone(), &places, "alerts")?;
-    let setup = load_live(&source, places, Vec::new(), &[])?;
+pub(crate) fn run(args: &OperationArgs, global_options: GlobalOptions, order: AlertsCommand) -> anyhow::Result<u8> {
+    let source = needed(args.answers.clone(), &global_options, "alerts")?;
+    let setup = load_live(&source, global_options, Vec::new(), &[])?;
     match order {
         AlertsCommand::Test => operate(&source, args, None, |how| command::test(&setup, how)),
         AlertsCommand::Send => command::send(&setup).map(|()| exit::DONE),

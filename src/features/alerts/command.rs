@@ -19,20 +19,20 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use self::deliver::Channel;
-use self::message::{Message, Problem};
+use self::message::{Message, ReportedProblem};
 use crate::answers::Alerts;
 use crate::command::operation::{Operation, Options, Runner};
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::problem::{PAIR_OPTIONS, Problem, Property};
 use crate::exit::WrongUsage;
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::trouble::{PAIR_OPTIONS, Property, Trouble};
 use crate::node::{At, Cmd, Pair};
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
-use crate::run::record::{self, Held};
-use crate::run::session::Needs;
+use crate::run::record::{self, NodeLock};
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
-const TURN: &str = include_str!("command/turn.sh");
+const LOCK_SCRIPT: &str = include_str!("command/turn.sh");
 /// The paths of the record. The copy in `/run` takes precedence, because it can be written even when the disk is full.
 /// The copy on disk survives a reboot.
 const RECORDS: [&str; 2] = ["/run/hapair/alerts-record", "/var/lib/hapair/alerts"];
@@ -42,7 +42,7 @@ mkdir -p "${1%/*}" && keep "$1" && keep "$2" <"$1""#;
 /// The second node starts sending alerts when the first node has not completed a check for this many seconds.
 const OVERDUE: i64 = 150;
 /// Seconds that a possibly transient problem must last before it is reported.
-const LASTING: i64 = 120;
+const TRANSIENT_GRACE_SECONDS: i64 = 120;
 
 /// What has been reported.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -53,28 +53,28 @@ struct Record {
     /// When the first node last completed a check without delivery errors, in Unix seconds.
     first_node_worked: i64,
     /// Tracked per channel, so that a failing channel does not cause repeated messages on the other channel.
-    reported: BTreeMap<Channel, Vec<Problem>>,
+    reported: BTreeMap<Channel, Vec<ReportedProblem>>,
     /// The possibly transient problems, each with the time at which it was first seen.
-    passing: Vec<(Problem, i64)>,
+    passing: Vec<(ReportedProblem, i64)>,
 }
 
 impl Record {
     /// Returns the root causes that need an alert: those that are neither planned nor too recent. Updates `passing`.
-    fn due<'a>(&mut self, status: &'a ClusterStatus, locks: &[Held], now: i64) -> Vec<&'a Trouble> {
+    fn due<'a>(&mut self, status: &'a ClusterStatus, locks: &[NodeLock], now: i64) -> Vec<&'a Problem> {
         let before = std::mem::take(&mut self.passing);
-        let unplanned = status.causes().filter(|trouble| !planned::is_planned(status, locks, trouble));
-        let all: Vec<Problem> = status.troubles.iter().map(Problem::of).collect();
+        let unplanned = status.causes().filter(|problem| !planned::is_planned(status, locks, problem));
+        let all: Vec<ReportedProblem> = status.problems.iter().map(ReportedProblem::of).collect();
         let is_recovering = self.reported.values().flatten().any(|reported| reported.has_ended(&all));
-        let has_lasted = |trouble: &&Trouble| {
-            let problem = Problem::of(trouble);
-            let known = before.iter().find(|(known, _)| problem.is_among(std::slice::from_ref(known)));
+        let has_lasted = |problem: &&Problem| {
+            let reported = ReportedProblem::of(problem);
+            let known = before.iter().find(|(known, _)| reported.is_among(std::slice::from_ref(known)));
             let since = known.map_or(now, |(_, since)| *since);
-            let may_pass = trouble.kind.has(Property::Transient)
+            let may_pass = problem.kind.has(Property::Transient)
                 || known.is_some()
-                || (is_recovering && trouble.kind.has(Property::Rejoin));
+                || (is_recovering && problem.kind.has(Property::Rejoin));
             !may_pass || {
-                self.passing.push((problem, since));
-                now - since >= LASTING
+                self.passing.push((reported, since));
+                now - since >= TRANSIENT_GRACE_SECONDS
             }
         };
         unplanned.filter(has_lasted).collect()
@@ -94,7 +94,7 @@ fn this_node(setup: &Setup) -> Result<At, WrongUsage> {
 pub fn test(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     configured(setup)?;
     let runner = Runner::begin(setup, "alerts test", options)?;
-    let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Either)?;
     let operation = Operation::load(setup, &Invocation::new("alerts-test", json!({"run": run_id()})))?;
     runner.execute(&session, operation.without(session.absent))
 }
@@ -116,13 +116,13 @@ pub fn send(setup: &Setup) -> Result<()> {
 /// next check retries.
 pub fn check(setup: &Setup) -> Result<()> {
     let (alerts, at) = (configured(setup)?, this_node(setup)?);
-    let (pair, now) = (setup.connect_even_one(true)?, jiff::Timestamp::now().as_second());
+    let (pair, now) = (setup.connect_available(true)?, jiff::Timestamp::now().as_second());
     let records = At::both(|at| read(&pair, at));
     let reachable = records.each_ref().map(Option::is_some);
     if at == At::Second && reachable[At::First] && (now - latest(records).first_node_worked).abs() < OVERDUE {
         return Ok(());
     }
-    let turn = |how: &str| Cmd::write_sh(TURN, [&pair.at(at).name, how]);
+    let turn = |how: &str| Cmd::write_sh(LOCK_SCRIPT, [&pair.at(at).name, how]);
     // A node that can't reach its peer proceeds without the lock.
     let takes_turns = reachable == [true; 2];
     if takes_turns && pair.at(At::First).exec(&turn(&OVERDUE.to_string())).is_ok_and(|output| output.code == 1) {
@@ -131,7 +131,7 @@ pub fn check(setup: &Setup) -> Result<()> {
     let mut record = latest(At::both(|at| reachable[at].then(|| read(&pair, at)).flatten()));
     let lock =
         || pair.at(at).exec(&record::read(&setup.answers.storage.resource)).ok().and_then(|it| record::parse(&it).held);
-    let (before, status) = (lock(), ClusterStatus::look(&setup.answers, &pair));
+    let (before, status) = (lock(), ClusterStatus::query(&setup.answers, &pair));
     let due = record.due(&status, &before.into_iter().chain(lock()).collect::<Vec<_>>(), now);
     let (here, mut errors) = (pair.at(at), Vec::new());
     for channel in Channel::all(alerts) {
@@ -181,15 +181,15 @@ fn changes(
     cluster: &str,
     from: &str,
     status: &ClusterStatus,
-    due: &[&Trouble],
-    reported: &[Problem],
-) -> (Option<Message>, Vec<Problem>) {
-    let all: Vec<Problem> = status.troubles.iter().map(Problem::of).collect();
-    let causes: Vec<_> = due.iter().filter(|it| !Problem::of(it).is_among(reported)).collect();
+    due: &[&Problem],
+    reported: &[ReportedProblem],
+) -> (Option<Message>, Vec<ReportedProblem>) {
+    let all: Vec<ReportedProblem> = status.problems.iter().map(ReportedProblem::of).collect();
+    let causes: Vec<_> = due.iter().filter(|it| !ReportedProblem::of(it).is_among(reported)).collect();
     // A problem that has become the consequence of another problem is not resolved.
-    let (resolved, mut current): (Vec<Problem>, Vec<Problem>) =
+    let (resolved, mut current): (Vec<ReportedProblem>, Vec<ReportedProblem>) =
         reported.iter().cloned().partition(|it| it.has_ended(&all));
-    let new: Vec<Problem> = causes.iter().map(|it| Problem::of(it)).collect();
+    let new: Vec<ReportedProblem> = causes.iter().map(|it| ReportedProblem::of(it)).collect();
     if new.is_empty() {
         // Don't announce the end of one problem while another persists, but forget it, so that a recurrence is
         // reported.
@@ -203,7 +203,7 @@ fn changes(
     }
     // A VM that a command has stopped briefly is not an outage.
     let mut excused = status.clone();
-    excused.excuse_passing_states();
+    excused.separate_expected_problems();
     let (subject, mut text) = match excused.outage() {
         Some(outage) => (format!("{cluster}: {outage}"), format!("{cluster}: {outage}\n")),
         None => (
@@ -211,12 +211,13 @@ fn changes(
             format!("{cluster} is {}.\n", if all.is_empty() { "healthy again" } else { "degraded" }),
         ),
     };
-    for trouble in causes {
-        let _ = writeln!(text, "\nNew: {} [{}]", trouble.what, trouble.kind);
-        for mend in &trouble.mend {
-            let place = if mend.on == "here" { "where you run hapair".to_owned() } else { format!("on {}", mend.on) };
-            let command = mend.command.replace(&format!(" {PAIR_OPTIONS}"), "");
-            let _ = writeln!(text, "  {place}: {command}\n    risk: {}", mend.risk);
+    for problem in causes {
+        let _ = writeln!(text, "\nNew: {} [{}]", problem.what, problem.kind);
+        for remedy in &problem.remedies {
+            let place =
+                if remedy.on == "here" { "where you run hapair".to_owned() } else { format!("on {}", remedy.on) };
+            let command = remedy.command.replace(&format!(" {PAIR_OPTIONS}"), "");
+            let _ = writeln!(text, "  {place}: {command}\n    risk: {}", remedy.risk);
         }
     }
     for (word, problem) in current.iter().map(|it| ("Still", it)).chain(resolved.iter().map(|it| ("Over", it))) {
@@ -230,9 +231,9 @@ fn changes(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::status::hardware::Hardware;
-    use crate::judge::status::tests::{GOOD, MOUNTS, answers, node, view};
-    use crate::node::Lost;
+    use crate::diagnosis::status::hardware::Hardware;
+    use crate::diagnosis::status::tests::{GOOD, MOUNTS, answers, node, view};
+    use crate::node::TransportError;
 
     fn status(words: &str) -> ClusterStatus {
         let mut node = node(GOOD, MOUNTS);
@@ -246,15 +247,16 @@ mod tests {
         node.cluster = if words.contains("no-cluster") { Err("not connected".to_owned()) } else { Ok(view) };
         let mut second = node.clone();
         second.hardware = Hardware::parse(if words.contains("raid") { "raid md0 1" } else { "" });
-        let second = if words.contains("dead") { Err(Lost::Unreachable("no answer".to_owned())) } else { Ok(second) };
-        ClusterStatus::judge(&answers(), [Ok(node), second])
+        let second =
+            if words.contains("dead") { Err(TransportError::Unreachable("no answer".to_owned())) } else { Ok(second) };
+        ClusterStatus::evaluate(&answers(), [Ok(node), second])
     }
 
     #[test]
     fn only_one_node_has_the_turn_until_it_gives_it_back_or_is_overdue() {
         use crate::node::{Transport as _, local::Local};
         let folder = tempfile::tempdir().expect("a folder");
-        let script = TURN.replace("/run/hapair", &folder.path().to_string_lossy());
+        let script = LOCK_SCRIPT.replace("/run/hapair", &folder.path().to_string_lossy());
         let turn = |words: &str| Local::new().exec(&Cmd::write_sh(&script, words.split(' '))).expect("an output").ok();
         let asked = ["a 150", "b 150", "b end", "b 150", "a 150", "a end", "b 150", "a 150", "a 0"];
         assert_eq!(asked.map(turn), [true, false, true, false, true, true, true, false, true]);
@@ -323,7 +325,7 @@ mod tests {
     fn a_stopped_cluster_does_not_end_the_problems_that_only_the_cluster_reports() {
         for state in ["offline", "standby", "unfenced", "missing"] {
             let before = status(state);
-            let reported: Vec<Problem> = before.causes().map(Problem::of).collect();
+            let reported: Vec<ReportedProblem> = before.causes().map(ReportedProblem::of).collect();
             let stopped = status("no-cluster");
             let (message, _) = changes("pair", "a", &stopped, &stopped.causes().collect::<Vec<_>>(), &reported);
             let text = message.expect("an alert about the stopped cluster").text;

@@ -1,6 +1,6 @@
 //! The keys of the section `alerts` of the answers file.
 
-use crate::answers::fields::Need::{Default, Optional};
+use crate::answers::fields::Requirement::{Default, Optional};
 use crate::answers::fields::field::{Field, Kind, field, secret, text};
 use crate::answers::load::form;
 

@@ -12,7 +12,7 @@ use crate::features::import::protocol as import;
 use crate::node::{At, Cmd};
 use crate::plan::action::given::{flag, words};
 use crate::plan::action::upload::progress;
-use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
+use crate::plan::action::{Act, ProbeOutputs, Settle, State, WriteCommand};
 
 /// A backup, a restore, the test of a backup, or an import.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -64,7 +64,7 @@ impl Act for BackupJob {
         vec![Cmd::read(self.request(&["state", &self.vm, "--wait"]))]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let Some(job) = Job::parse(&seen.only(at).text()) else { return State::drift(self.title()) };
         match (job.token == self.token, job.state.clone()) {
             (true, JobState::Done(_)) => {
@@ -86,7 +86,7 @@ impl Act for BackupJob {
         }
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         if Job::parse(&seen.only(at).text()).is_some_and(|job| job.runs(&self.kind)) {
             return Ok(Vec::new());
         }
@@ -94,12 +94,12 @@ impl Act for BackupJob {
             .request(&["start", &self.kind, &self.vm, &self.token])
             .into_iter()
             .chain(self.args.iter().map(String::as_str));
-        let who = format!("{}={}", crate::features::backup::protocol::WHO, self.who);
+        let who = format!("{}={}", crate::features::backup::protocol::RUN_VARIABLE, self.who);
         let words = ["env", &who].into_iter().filter(|_| !self.who.is_empty()).chain(words);
-        Ok(vec![Order::new(at, Cmd::write(words).stdin(self.input.clone()))])
+        Ok(vec![WriteCommand::new(at, Cmd::write(words).stdin(self.input.clone()))])
     }
 
-    fn goes_on_alone(&self) -> bool {
+    fn waits_without_lock(&self) -> bool {
         true
     }
 
@@ -112,16 +112,16 @@ impl Act for BackupJob {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::action::says;
+    use crate::plan::action::output_of;
 
     #[test]
     fn only_its_own_job_counts_and_a_running_one_is_not_started_again() {
         let job: BackupJob =
             serde_yaml::from_str("{title: save, kind: backup, vm: web, token: '7'}").expect("an action");
         let judge = |state: &str| {
-            let outputs = [says(state)];
+            let outputs = [output_of(state)];
             let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
-            (job.judge(At::First, &seen), job.orders(At::First, &seen).expect("orders").len())
+            (job.evaluate(At::First, &seen), job.writes(At::First, &seen).expect("orders").len())
         };
         assert_eq!(
             [judge(""), judge("6 backup\ndone aa off\n")],

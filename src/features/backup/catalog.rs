@@ -5,7 +5,7 @@ use anyhow::{Context as _, Result, bail};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::protocol::Which;
+use super::protocol::RepositoryChoice;
 use crate::answers::load::value;
 use crate::node::Cmd;
 use crate::pair::vm_id::{self, VmId};
@@ -61,12 +61,12 @@ impl Snapshot {
     }
 
     /// The key shared by all snapshots of one backup, even after copying: pair, VM and run.
-    pub fn run(&self) -> [&str; 3] {
+    pub fn backup_key(&self) -> [&str; 3] {
         [&self.cluster, self.tag("vm").unwrap_or_default(), self.tag("run").unwrap_or_default()]
     }
 
     /// The point in time at which the disks were captured.
-    pub fn taken(&self) -> Timestamp {
+    pub fn captured_at(&self) -> Timestamp {
         self.tag("taken").and_then(|time| Timestamp::from_second(time.parse().ok()?).ok()).unwrap_or(self.time)
     }
 }
@@ -78,7 +78,7 @@ pub fn is_future(taken: Timestamp, now: Timestamp) -> bool {
 
 /// A complete backup of one VM.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Saved {
+pub struct SavedBackup {
     /// Short id of the restic snapshot that contains the manifest.
     pub id: String,
     pub vm: String,
@@ -99,12 +99,12 @@ pub struct Saved {
     pub volumes: Vec<Snapshot>,
 }
 
-impl Saved {
+impl SavedBackup {
     /// The backups among these snapshots, oldest first.
     pub fn all(snapshots: &[Snapshot]) -> Vec<Self> {
         let mut volumes = std::collections::HashMap::<_, Vec<Snapshot>>::new();
         for snapshot in snapshots.iter().filter(|it| !it.is_manifest()) {
-            volumes.entry(snapshot.run()).or_default().push(snapshot.clone());
+            volumes.entry(snapshot.backup_key()).or_default().push(snapshot.clone());
         }
         let saved = |snapshot: &Snapshot| {
             Some(Self {
@@ -114,10 +114,10 @@ impl Saved {
                 vm_id: snapshot.vm_id(),
                 cluster: snapshot.cluster.clone(),
                 install: snapshot.tag("install").map(str::to_owned),
-                time: snapshot.taken(),
+                time: snapshot.captured_at(),
                 bytes: snapshot.tag("bytes")?.parse().ok()?,
                 guest: snapshot.tag("guest")?.to_owned(),
-                volumes: volumes.get(&snapshot.run()).cloned().unwrap_or_default(),
+                volumes: volumes.get(&snapshot.backup_key()).cloned().unwrap_or_default(),
             })
         };
         let mut all: Vec<Self> = snapshots.iter().filter(|it| it.is_manifest()).filter_map(saved).collect();
@@ -147,12 +147,14 @@ impl Saved {
     }
 
     /// The command that prints the backup's manifest.
-    pub fn read_manifest(&self, which: Which) -> Cmd {
-        which.restic(&["dump", &self.id, &format!("/{}.manifest", self.vm)]).cut_after(super::manifest::LARGEST + 1)
+    pub fn read_manifest(&self, which: RepositoryChoice) -> Cmd {
+        which
+            .restic(&["dump", &self.id, &format!("/{}.manifest", self.vm)])
+            .limit_output(super::manifest::MAX_MANIFEST_BYTES + 1)
     }
 }
 
-/// Describes a value of [`Saved::guest`] for the user.
+/// Describes a value of [`SavedBackup::guest`] for the user.
 pub fn consistency(guest: &str) -> &'static str {
     match guest {
         "frozen" => "file systems frozen",
@@ -171,8 +173,8 @@ mod tests {
         json!({"id": id.repeat(32), "time": "2026-01-01T02:00:00.5+01:00", "hostname": "office", "tags": tags.split(' ').collect::<Vec<_>>()})
     }
 
-    fn saved(snapshots: &[Value]) -> Vec<Saved> {
-        Saved::all(&Snapshot::parse(&json!(snapshots).to_string()).expect("a list"))
+    fn saved(snapshots: &[Value]) -> Vec<SavedBackup> {
+        SavedBackup::all(&Snapshot::parse(&json!(snapshots).to_string()).expect("a list"))
     }
 
     #[test]

@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use super::command::choice::Choice;
 use super::command::prune;
 use super::command::{self, all, files, restore, verify};
-use super::protocol::Which;
+use super::protocol::RepositoryChoice;
 use crate::command::ignore::may_ignore;
 use crate::command::invocation::{OperationArgs, needed, operate};
 use crate::command::load::{load, load_live};
@@ -106,7 +106,7 @@ pub struct RepositoryArg {
     copy: bool,
 }
 
-impl From<RepositoryArg> for Which {
+impl From<RepositoryArg> for RepositoryChoice {
     fn from(arg: RepositoryArg) -> Self {
         if arg.copy { Self::Copy } else { Self::First }
     }
@@ -136,7 +136,7 @@ impl From<BackupArg> for Choice {
 
 pub(crate) fn run(
     args: &OperationArgs,
-    places: &GlobalOptions,
+    global_options: &GlobalOptions,
     ignore: &[String],
     order: BackupCommand,
 ) -> anyhow::Result<u8> {
@@ -144,10 +144,10 @@ pub(crate) fn run(
     let source = match &order {
         // Pruning does not contact a pair, so the source is a placeholder.
         BackupCommand::Prune(_) => Source::ThisNode,
-        _ => needed(args.answers.clone(), places, "backup")?,
+        _ => needed(args.answers.clone(), global_options, "backup")?,
     };
-    let whole = || anyhow::Ok(Setup { ignore: ignore.to_vec(), ..load(&source, places.clone())? });
-    let live = || load_live(&source, places.clone(), ignore.to_vec(), &[]);
+    let whole = || anyhow::Ok(Setup { ignore: ignore.to_vec(), ..load(&source, global_options.clone())? });
+    let live = || load_live(&source, global_options.clone(), ignore.to_vec(), &[]);
     match order {
         BackupCommand::Run { vms } => {
             let setup = live()?;

@@ -1,4 +1,4 @@
-//! `hapair backup run` and `list`. The work is done on the nodes: see `src/backup`.
+//! `hapair backup run` and `list`. The work is done on the nodes: see `src/features/backup/node`.
 
 pub mod all;
 pub mod choice;
@@ -13,13 +13,13 @@ use anyhow::Result;
 use serde_json::json;
 
 use self::choice::{catalog, with_install};
-use super::catalog::{Saved, consistency};
+use super::catalog::{SavedBackup, consistency};
 use super::job_results::results;
-use super::protocol::{Job, PROGRAM, Which};
+use super::protocol::{Job, PROGRAM, RepositoryChoice};
 use crate::answers::{Schedule, Vm};
 use crate::command::operation::{Operation, Options, Runner};
 use crate::command::steps::columns;
-use crate::command::{print, print_json, say, vm};
+use crate::command::{print, print_json, print_message, vm};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::device::bytes;
@@ -27,7 +27,7 @@ use crate::pair::vm_id::VmId;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::{Plan, PlannedAction};
 use crate::run::failure::{Failure, refused};
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 use crate::time;
 use crate::ui::report::Format;
@@ -57,8 +57,8 @@ fn running(jobs: &[Option<Job>; 2], kind: &str) -> Option<(At, String)> {
     At::BOTH.into_iter().find_map(|at| Some((at, jobs[at].as_ref().filter(|job| job.runs(kind))?.token.clone())))
 }
 
-fn describe(saved: &Saved) -> String {
-    let Saved { id, vm, cluster, .. } = saved;
+fn describe(saved: &SavedBackup) -> String {
+    let SavedBackup { id, vm, cluster, .. } = saved;
     format!(
         "Backup {id}: {vm} of {cluster}, {}, {}, {}.",
         time::show(saved.time),
@@ -71,15 +71,15 @@ fn describe(saved: &Saved) -> String {
 ///
 /// # Errors
 /// Exit code 1 if the repository can't be read, 4 if the answers have no `backup`, 5 if no node responds.
-pub fn list(setup: &Setup, vm: Option<&str>, which: Which, format: Format) -> Result<u8> {
+pub fn list(setup: &Setup, vm: Option<&str>, which: RepositoryChoice, format: Format) -> Result<u8> {
     configured(setup)?;
-    let pair = setup.connect_what_answers()?;
+    let pair = setup.connect_available_read_only()?;
     let (mut all, owner) = catalog(setup, &pair, which)?;
     all.retain(|saved| vm.is_none_or(|vm| saved.vm == vm));
     let listed = setup.answers.vms.iter().map(|vm| vm.name.as_str()).filter(|vm| all.iter().any(|it| it.vm == *vm));
     let ids: BTreeMap<&str, VmId> = listed.map(|vm| (vm, VmId::recorded(&pair, vm))).collect();
-    let is_earlier = |it: &Saved| owner.owns(it) && ids.get(it.vm.as_str()).is_some_and(|id| *id != it.vm_id);
-    let row = |it: &Saved| {
+    let is_earlier = |it: &SavedBackup| owner.owns(it) && ids.get(it.vm.as_str()).is_some_and(|id| *id != it.vm_id);
+    let row = |it: &SavedBackup| {
         [
             it.id.clone(),
             if is_earlier(it) { format!("{} (removed)", it.vm) } else { it.vm.clone() },
@@ -92,12 +92,12 @@ pub fn list(setup: &Setup, vm: Option<&str>, which: Which, format: Format) -> Re
     if format == Format::Json {
         print_json(&format!("{:#}\n", json!({"backups": all})))?;
     } else if all.is_empty() {
-        say("There is no backup yet; `hapair backup run` makes one.");
+        print_message("There is no backup yet; `hapair backup run` makes one.");
     } else {
         let head = ["ID", "VM", "PAIR", "TAKEN", "SIZE", "GUEST"].map(str::to_owned);
         print(&columns(&[head].into_iter().chain(all.iter().map(row)).collect::<Vec<_>>()))?;
         if all.iter().any(|saved| owner.is_namesake(saved)) {
-            say(
+            print_message(
                 "This pair never removes the backups that are listed with an install. If they are its own, run on a node: hapair-backup adopt INSTALL",
             );
         }
@@ -128,13 +128,13 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
     let wanted = answers.vms.iter().filter(is_wanted);
     let (vms, left_out): (Vec<_>, Vec<_>) = wanted.partition(|vm| vm.config().is_none());
     let runner = Runner::begin(setup, "backup run", options)?;
-    let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Either)?;
     for vm in left_out {
         runner.note(format!("warning: {}; it is left out", own_config(&vm.name)))?;
     }
     let mut plan = Plan { steps: Vec::new(), hash: run_id() };
     for (number, vm) in (1..).zip(vms.iter().map(|vm| vm.name.as_str())) {
-        let (at, token, is_idle) = reader(&session.pair, vm)?;
+        let (at, token, is_idle) = choose_backup_node(&session.pair, vm)?;
         // By the time that a later VM is backed up, the timer may have started a job for it.
         let is_new = is_idle && number == 1;
         let variables = json!({"vm": vm, "node": answers.names()[at], "token": token, "is_new": is_new});
@@ -162,7 +162,7 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
 
 /// Chooses the node that backs up a VM. Returns the node, the job's token, and whether the node is idle (runs no job
 /// for the VM).
-fn reader(pair: &Pair, vm: &str) -> Result<(At, String, bool), Failure> {
+fn choose_backup_node(pair: &Pair, vm: &str) -> Result<(At, String, bool), Failure> {
     const UNKNOWN: i32 = 3;
     let script =
         format!(r#"[ -e "/etc/hapair/backup/vms/$2" ] || exit {UNKNOWN}; "$1" state "$2"; exec "$1" is_reader "$2""#);

@@ -34,8 +34,8 @@ impl Reader<'_> {
         section: &Section<'_>,
         usual_password: Option<&Secret>,
     ) -> Option<Destination> {
-        let repository = self.needed(section, "repository", repository::parse).map(|got| got.value);
-        if let Some(doubt) = repository.as_ref().and_then(Repository::doubt) {
+        let repository = self.read_required(section, "repository", repository::parse).map(|got| got.value);
+        if let Some(doubt) = repository.as_ref().and_then(Repository::port_warning) {
             self.warn(section.place("repository"), &section.path_of("repository"), &doubt);
         }
         let mut secret = |key: &str| {

@@ -1,13 +1,13 @@
 //! The keys of the section `backup` of the answers file.
 
 use super::repository;
-use crate::answers::fields::Need::{self, Default, Optional, When};
+use crate::answers::fields::Requirement::{self, Default, Optional, When};
 use crate::answers::fields::Shape::{Integer, Pattern};
 use crate::answers::fields::field::{Field, Kind, field, secret, text};
 use crate::answers::load::form::{self, Form, forms};
 
-const BACKUP: Need = When("`backup`");
-const S3: Need = When("a repository on S3");
+const BACKUP: Requirement = When("`backup`");
+const S3: Requirement = When("a repository on S3");
 
 forms! {
     REPOSITORY: "a folder, sftp:..., s3:... or rest:...", Pattern("^(/|sftp:|s3:|rest:).+$"), repository::parse;

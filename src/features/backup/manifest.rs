@@ -6,16 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context as _, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 
-use super::protocol::{TPM_FILE, Which};
+use super::protocol::{RepositoryChoice, TPM_FILE};
 use crate::answers::load::value;
 
 /// Maximum size of a manifest in bytes.
-pub(crate) const LARGEST: usize = 1 << 20;
+pub(crate) const MAX_MANIFEST_BYTES: usize = 1 << 20;
 
 /// Size limit for a disk volume; more than a thin pool can address.
-const MOST_BYTES: u64 = 1 << 48;
+const MAX_DISK_BYTES: u64 = 1 << 48;
 /// Size limit for the UEFI and TPM state volumes, which may be restored to a node's root file system.
-const MOST_STATE_BYTES: u64 = 32 << 20;
+const MAX_STATE_BYTES: u64 = 32 << 20;
 const LAST_DISK: u32 = 15;
 
 /// The keys that a backup writes, with `[]` for an index. Others, such as `from` and `iso`, would name files of the pair.
@@ -122,8 +122,8 @@ pub struct Volume {
 
 impl Volume {
     /// The job arguments that restore this volume to `target`. [`Transfer::parse`] parses them.
-    pub fn arguments(&self, which: Which, vm: &str, target: &str) -> String {
-        let copy = if which == Which::Copy { "copy:" } else { "" };
+    pub fn arguments(&self, which: RepositoryChoice, vm: &str, target: &str) -> String {
+        let copy = if which == RepositoryChoice::Copy { "copy:" } else { "" };
         let ending = self.pieces.map_or_else(|| ".img".to_owned(), |pieces| format!(":{pieces}"));
         format!("{copy}{} {vm}.{}{ending} {} {target} ", self.snapshot, self.number, self.bytes)
     }
@@ -132,7 +132,7 @@ impl Volume {
 /// A volume that a job must read from a repository.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transfer {
-    pub which: Which,
+    pub which: RepositoryChoice,
     /// restic's snapshot.
     pub snapshot: String,
     /// The volume's file or folder inside the snapshot.
@@ -149,8 +149,9 @@ impl Transfer {
     pub fn parse(words: &[String]) -> Result<Vec<Self>> {
         let one = |words: &[String]| {
             let [snapshot, name, bytes, target] = words else { return None };
-            let (which, snapshot) =
-                snapshot.strip_prefix("copy:").map_or((Which::First, snapshot.as_str()), |id| (Which::Copy, id));
+            let (which, snapshot) = snapshot
+                .strip_prefix("copy:")
+                .map_or((RepositoryChoice::First, snapshot.as_str()), |id| (RepositoryChoice::Copy, id));
             let (name, pieces) = match name.split_once(':') {
                 Some((name, pieces)) => (name, Some(pieces.parse().ok()?)),
                 None => (name.as_str(), None),
@@ -195,7 +196,7 @@ impl Manifest {
 
     /// Fails if the manifest is damaged, contains something that no backup writes, or comes from a later release.
     pub fn parse(text: &str) -> Result<Self> {
-        anyhow::ensure!(text.len() <= LARGEST, "its manifest is larger than 1 MiB, which none of hapair is");
+        anyhow::ensure!(text.len() <= MAX_MANIFEST_BYTES, "its manifest is larger than 1 MiB, which none of hapair is");
         let has_pieces = match text.lines().next() {
             Some("hapair-backup 1") => false,
             Some("hapair-backup 2") => true,
@@ -210,7 +211,7 @@ impl Manifest {
         let mut volume = |line: &str| {
             let mut words = line.split(' ');
             let number = words.next()?.parse().ok().filter(|number| *number <= TPM_FILE && numbers.insert(*number))?;
-            let most = if number <= LAST_DISK { MOST_BYTES } else { MOST_STATE_BYTES };
+            let most = if number <= LAST_DISK { MAX_DISK_BYTES } else { MAX_STATE_BYTES };
             let bytes = words.next()?.parse().ok().filter(|bytes| *bytes <= most)?;
             let snapshot =
                 words.next().filter(|id| id.len() >= 8 && id.chars().all(|c| c.is_ascii_hexdigit()))?.to_owned();
@@ -235,7 +236,7 @@ mod tests {
     const VM: &str =
         r#"{"uuid":"c0ffee00-0000-4000-8000-000000000002","machine_version":"7.2","keys":[["memory","1G"]]}"#;
 
-    fn transfers(volume: &Volume, which: Which) -> Vec<Transfer> {
+    fn transfers(volume: &Volume, which: RepositoryChoice) -> Vec<Transfer> {
         let words: Vec<String> =
             volume.arguments(which, "web", "/dev/drbd2").split_whitespace().map(str::to_owned).collect();
         Transfer::parse(&words).expect("arguments")
@@ -248,7 +249,7 @@ mod tests {
         ))
         .expect("format 1");
         assert_eq!(
-            first.volumes[0].arguments(Which::First, "web", "/dev/drbd2"),
+            first.volumes[0].arguments(RepositoryChoice::First, "web", "/dev/drbd2"),
             "0ff78386 web.0.img 4096 /dev/drbd2 "
         );
         assert_eq!((first.volumes.len(), first.config.as_str(), first.vms), (1, "volume x\nconfig\n", None));
@@ -256,10 +257,10 @@ mod tests {
         let volumes = [Volume { pieces: Some(1), ..first.volumes[0].clone() }];
         let second = Manifest::parse(&Manifest::text(VM, &["web".to_owned()], &volumes, "ab", "x")).expect("format 2");
         assert_eq!((&second.volumes[..], second.vms), (&volumes[..], Some(vec!["web".to_owned()])));
-        let [job] = &transfers(&volumes[0], Which::Copy)[..] else { panic!("not one volume") };
+        let [job] = &transfers(&volumes[0], RepositoryChoice::Copy)[..] else { panic!("not one volume") };
         assert_eq!(
             (job.which, job.snapshot.as_str(), job.name.as_str(), job.pieces),
-            (Which::Copy, "0ff78386", "web.0", Some(1))
+            (RepositoryChoice::Copy, "0ff78386", "web.0", Some(1))
         );
     }
 

@@ -39,7 +39,7 @@ use self::host::Host;
 use self::job::Job;
 use self::restic::Restic;
 use self::vm::Vm;
-use super::protocol::Which;
+use super::protocol::RepositoryChoice;
 use crate::answers::load::value::vm_name;
 use crate::exit;
 use crate::features::import::node as import;
@@ -59,7 +59,7 @@ enum Kind {
 /// Backup tasks on this node
 #[derive(Debug, Parser)]
 #[command(name = "hapair-backup", bin_name = "hapair-backup", rename_all = "snake_case")]
-enum Verb {
+enum NodeCommand {
     /// Run restic with the pair's repository and password
     #[command(disable_help_flag = true)]
     Restic {
@@ -151,7 +151,7 @@ enum Verb {
 /// Runs the command line that follows [`COMMAND`] or the import subcommand, and returns the exit code.
 pub fn main() -> u8 {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
-    match run(Verb::parse_from(std::env::args_os().skip(1))) {
+    match run(NodeCommand::parse_from(std::env::args_os().skip(1))) {
         Ok(true) => exit::DONE,
         Ok(false) => exit::STEP_FAILED,
         Err(error) => {
@@ -162,61 +162,63 @@ pub fn main() -> u8 {
 }
 
 /// Runs a subcommand. Returns the result of a yes/no subcommand, and true for all others.
-fn run(verb: Verb) -> Result<bool> {
+fn run(verb: NodeCommand) -> Result<bool> {
     let is_import = std::env::args_os().nth(1).is_some_and(|word| word != COMMAND);
     let host = &if is_import { Host::for_imports() } else { Host::load()? };
     let print = |text: &str| if text.is_empty() { Ok(()) } else { writeln!(std::io::stdout(), "{text}") };
     match verb {
-        Verb::Restic { arguments } => Restic::open(Which::First)?.take_over(&arguments)?,
-        Verb::ResticCopy { arguments } => Restic::open(Which::Copy)?.take_over(&arguments)?,
-        Verb::Due => schedule::run(host),
-        Verb::Prune => prune::own(host)?,
-        Verb::Copy => copy::run(host)?,
-        Verb::Check { all } => check::run(host, all)?,
-        Verb::Adopt { which } => print(&prune::adopt(host, &which)?)?,
-        Verb::Reset { vm } => base::give_up(&vm)?,
-        Verb::State { vm, wait } => {
+        NodeCommand::Restic { arguments } => Restic::open(RepositoryChoice::First)?.exec(&arguments)?,
+        NodeCommand::ResticCopy { arguments } => Restic::open(RepositoryChoice::Copy)?.exec(&arguments)?,
+        NodeCommand::Due => schedule::run(host),
+        NodeCommand::Prune => prune::prune_own(host)?,
+        NodeCommand::Copy => copy::run(host)?,
+        NodeCommand::Check { all } => check::run(host, all)?,
+        NodeCommand::Adopt { which } => print(&prune::adopt(host, &which)?)?,
+        NodeCommand::Reset { vm } => base::discard(&vm)?,
+        NodeCommand::State { vm, wait } => {
             let job = Job::of(host, &vm);
             if wait {
                 job.wait();
             }
             print(&job.state())?;
         }
-        Verb::Start { kind, vm, token, arguments } => {
+        NodeCommand::Start { kind, vm, token, arguments } => {
             start(&Job::of(host, &vm), kind, &token, &arguments, &std::io::read_to_string(std::io::stdin())?)?;
         }
-        Verb::Job { kind, vm, arguments } => Job::of(host, &vm).run(|job| match kind {
+        NodeCommand::Job { kind, vm, arguments } => Job::of(host, &vm).run(|job| match kind {
             Kind::Backup => save::run(job),
             Kind::Restore => job.succeed(&restore::run(job, &arguments)?),
             Kind::Verify => job.succeed(&boot::run(job, &arguments)?),
             Kind::Import => job.succeed(&import::run(job)?),
         })?,
-        Verb::Clean { vm } => clean(&Job::of(host, &vm)),
-        Verb::IsReader { vm } => return Ok(Vm::read(&vm).is_ok_and(|vm| reader::side(host, &vm).is_some())),
-        Verb::Hold { vm } => print(&guest::hold(host, &Vm::read(&vm)?)?)?,
-        Verb::Unhold { vm } => guest::unhold(host, &vm)?,
-        Verb::Wake { vm, how } => guest::wake(host, &vm, &how)?,
-        Verb::Succeeded { vm, taken } => save::note_success(&vm, taken)?,
-        Verb::TestBoot { vm } => boot::scheduled(host, &vm)?,
-        Verb::Files(request) => files::run(&request)?,
-        Verb::Guests { source, names } => {
+        NodeCommand::Clean { vm } => clean(&Job::of(host, &vm)),
+        NodeCommand::IsReader { vm } => return Ok(Vm::read(&vm).is_ok_and(|vm| reader::side(host, &vm).is_some())),
+        NodeCommand::Hold { vm } => print(&guest::hold(host, &Vm::read(&vm)?)?)?,
+        NodeCommand::Unhold { vm } => guest::unhold(host, &vm)?,
+        NodeCommand::Wake { vm, how } => guest::wake(host, &vm, &how)?,
+        NodeCommand::Succeeded { vm, taken } => save::note_success(&vm, taken)?,
+        NodeCommand::TestBoot { vm } => boot::scheduled(host, &vm)?,
+        NodeCommand::Files(request) => files::run(&request)?,
+        NodeCommand::Guests { source, names } => {
             print(&serde_json::to_string(&import::inventory::list(host, &source, &names)?)?)?;
         }
-        Verb::Login { source } => import::source::authorize(&source)?,
-        Verb::MakeRoom => base::make_room()?,
-        Verb::Diagnose => print(&diagnose::explain(&std::io::read_to_string(std::io::stdin())?))?,
-        Verb::Connect => connect::run(host)?,
-        Verb::IsConnected => return Ok(connect::is_done()),
-        Verb::RepositoryId { copy } => print(&connect::repository_id(copy.map_or(Which::First, |_| Which::Copy))?)?,
-        Verb::InstallId => print(&host::install_id())?,
-        Verb::IsBusy { work } => {
+        NodeCommand::Login { source } => import::source::authorize(&source)?,
+        NodeCommand::MakeRoom => base::make_room()?,
+        NodeCommand::Diagnose => print(&diagnose::explain(&std::io::read_to_string(std::io::stdin())?))?,
+        NodeCommand::Connect => connect::run(host)?,
+        NodeCommand::IsConnected => return Ok(connect::is_done()),
+        NodeCommand::RepositoryId { copy } => {
+            print(&connect::repository_id(copy.map_or(RepositoryChoice::First, |_| RepositoryChoice::Copy))?)?
+        }
+        NodeCommand::InstallId => print(&host::install_id())?,
+        NodeCommand::IsBusy { work } => {
             let is_busy = busy::is_here(&work);
             print(if is_busy { "busy" } else { "" })?;
             return Ok(is_busy);
         }
-        Verb::Restoring => print(&prune::restoring().join("\n"))?,
-        Verb::HasFailed => return Ok(schedule::has_failed()),
-        Verb::Note { name, text } => note::write(&name, &text.join(" "))?,
+        NodeCommand::Restoring => print(&prune::restoring().join("\n"))?,
+        NodeCommand::HasFailed => return Ok(schedule::has_failed()),
+        NodeCommand::Note { name, text } => note::write(&name, &text.join(" "))?,
     }
     Ok(true)
 }

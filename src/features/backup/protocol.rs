@@ -1,4 +1,4 @@
-//! Backup data formats, in the repository and on a node. `src/backup` writes them, and the commands read them.
+//! Backup data formats, in the repository and on a node. `src/features/backup/node` writes them, and the commands read them.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ pub fn tpm_file(uuid: &str) -> String {
 
 /// Selects one of a pair's backup repositories.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Which {
+pub enum RepositoryChoice {
     /// `backup.repository`.
     #[default]
     First,
@@ -25,7 +25,7 @@ pub enum Which {
     Copy,
 }
 
-impl Which {
+impl RepositoryChoice {
     /// A read-only restic command for this repository. On failure, standard error contains the cause and the remedy.
     pub fn restic(self, arguments: &[&str]) -> Cmd {
         let script = r#"exec 3>&1; said=$(PATIENCE=180 "$0" "$@" 2>&1 >&3) && exit; ended=$?
@@ -43,7 +43,7 @@ pub fn read_install() -> Cmd {
 }
 
 /// The environment variable that identifies the run that started a job.
-pub const WHO: &str = "HAPAIR_RUN";
+pub const RUN_VARIABLE: &str = "HAPAIR_RUN";
 
 /// The last job for a VM on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]

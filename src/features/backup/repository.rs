@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
-use crate::answers::Reach;
+use crate::answers::Connection;
 use crate::answers::load::net;
-use crate::answers::load::value::{all, decimal, quote};
+use crate::answers::load::value::{decimal, is_alphanumeric_or, quote};
 
 /// The location of a restic repository, in restic's syntax.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +33,7 @@ impl Repository {
     }
 
     /// A warning if an SFTP folder begins with what was probably meant as a port.
-    pub(crate) fn doubt(&self) -> Option<String> {
+    pub(crate) fn port_warning(&self) -> Option<String> {
         let (_, folder) = self.text().strip_prefix("sftp:").filter(|it| !it.starts_with("//"))?.split_once(':')?;
         let port = decimal(folder.split('/').next()?, 1, u16::MAX)?;
         Some(format!(
@@ -59,7 +59,8 @@ pub(crate) fn parse(text: &str) -> Result<Repository, String> {
         if host.contains('@') {
             return Err("contains a login; give it as `access_key` and `secret_key`".to_owned());
         }
-        let is_valid = !host.is_empty() && all(host, ".-:") && !bucket.is_empty() && !place.contains(' ');
+        let is_valid =
+            !host.is_empty() && is_alphanumeric_or(host, ".-:") && !bucket.is_empty() && !place.contains(' ');
         return if is_valid { Ok(Repository::S3(text.to_owned())) } else { Err(wrong()) };
     }
     if let Some(url) = text.strip_prefix("rest:") {
@@ -68,7 +69,7 @@ pub(crate) fn parse(text: &str) -> Result<Repository, String> {
         }
         let place = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://")).ok_or_else(wrong)?;
         let host = place.split('/').next().unwrap_or_default();
-        let is_valid = !host.is_empty() && all(host, ".-:") && !place.contains([' ', '?', '#']);
+        let is_valid = !host.is_empty() && is_alphanumeric_or(host, ".-:") && !place.contains([' ', '?', '#']);
         return if is_valid { Ok(Repository::Rest(text.to_owned())) } else { Err(wrong()) };
     }
     if let Some(place) = text.strip_prefix("sftp:") {
@@ -84,7 +85,7 @@ pub(crate) fn parse(text: &str) -> Result<Repository, String> {
             ));
         }
         return match net::reach(login) {
-            Ok(Reach::Ssh { user, host, port }) => {
+            Ok(Connection::Ssh { user, host, port }) => {
                 Ok(Repository::Sftp { text: text.to_owned(), user, host, port: port.unwrap_or(22) })
             }
             _ => Err(format!("has no valid USER@HOST; {FORMS}")),
@@ -159,7 +160,7 @@ mod tests {
 
     #[test]
     fn a_folder_that_looks_like_a_port_gets_a_warning() {
-        let warns = |text: &str| parse(text).expect("a repository").doubt().is_some();
+        let warns = |text: &str| parse(text).expect("a repository").port_warning().is_some();
         assert!(["sftp:a@h:2222/srv", "sftp:a@h:23/./x", "sftp:a@h:22"].into_iter().all(warns));
         assert!(
             !["sftp://a@h:2222//srv", "sftp:a@h:./2026", "sftp:a@h:/2222", "rest:https://h:8000/"]

@@ -5,8 +5,8 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::answers::Schedule;
-use crate::judge::status::CheckContext;
-use crate::judge::status::trouble::{Kind, Trouble};
+use crate::diagnosis::status::CheckContext;
+use crate::diagnosis::status::problem::{Kind, Problem};
 
 /// The backups of one VM.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -47,7 +47,7 @@ pub struct CopyStatus {
 
 impl CopyStatus {
     /// Describes the state for display.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let complete = self
             .complete
             .map_or_else(|| "not made yet".to_owned(), |time| format!("complete as of {}", crate::time::show(time)));
@@ -57,7 +57,7 @@ impl CopyStatus {
 
 impl BackupStatus {
     /// Describes the latest backup for display.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let last = match self.last {
             _ if !self.possible => return "not possible, since it has a configuration of your own".to_owned(),
             Some(time) => crate::time::show(time),
@@ -98,7 +98,7 @@ fn latest<'a>(seen: CheckContext<'a>, name: &str) -> Option<(i64, &'a str)> {
 pub(crate) fn all(seen: CheckContext<'_>) -> Vec<BackupStatus> {
     let Some(backup) = &seen.answers.backup else { return Vec::new() };
     let time = |name: &str| latest(seen, name).map(|(time, _)| time);
-    let of = |vm: &crate::judge::status::vm::VmStatus| {
+    let of = |vm: &crate::diagnosis::status::vm::VmStatus| {
         let (name, done) = (&vm.name, time(&format!("backup-done-{}", vm.name)));
         let age = time("now").zip(done.or(time(&format!("backup-since-{name}")))).map(|(now, then)| now - then);
         let failed = latest(seen, &format!("backup-failed-{name}")).filter(|(time, _)| Some(*time) > done);
@@ -148,36 +148,36 @@ pub(crate) fn copy(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Option<C
 }
 
 /// Problems with the repositories and the backups in them.
-fn of_repositories(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trouble> {
+fn repository_problems(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Problem> {
     let Some((node, _)) = seen.reached().next().filter(|_| !backups.is_empty()) else { return Vec::new() };
     let mut found = Vec::new();
     if let Some(copy) = copy(seen, backups).filter(|copy| copy.overdue) {
-        let trouble = Trouble::new(
+        let problem = Problem::new(
             Kind::BackupCopyOverdue,
             None,
-            format!("the copy of the backups is overdue: it is {}", copy.words()),
+            format!("the copy of the backups is overdue: it is {}", copy.describe()),
         );
-        found.push(trouble.mend(node, "hapair-backup copy", "none"));
+        found.push(problem.remedy(node, "hapair-backup copy", "none"));
     }
     if let Some((_, place)) = latest(seen, "backup-damaged") {
         let what = format!(
             "restic has found damage in {place}, which later backups may share; docs/backups.md says how to repair it"
         );
-        found.push(Trouble::new(Kind::BackupDamaged, None, what).mend(
+        found.push(Problem::new(Kind::BackupDamaged, None, what).remedy(
             node,
             "hapair-backup check --all",
             "none: it names what is damaged",
         ));
     }
     for (vm, why) in backups.iter().filter_map(|it| Some((&it.vm, it.boot_failed.as_ref()?))) {
-        let trouble =
-            Trouble::new(Kind::BackupNotBooted, None, format!("the test boot of the backup of {vm} has failed: {why}"));
-        found.push(trouble.about(vm).hapair(&format!("backup verify {vm}"), "none"));
+        let problem =
+            Problem::new(Kind::BackupNotBooted, None, format!("the test boot of the backup of {vm} has failed: {why}"));
+        found.push(problem.about(vm).hapair(&format!("backup verify {vm}"), "none"));
     }
     found
 }
 
-pub(crate) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trouble> {
+pub(crate) fn problems(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Problem> {
     let note = |name: &str| seen.reached().find_map(|(node, status)| Some((node, status.notes.get(name)?)));
     let mut found = Vec::new();
     // Report all overdue backups as one problem, because they usually have the same cause.
@@ -185,9 +185,9 @@ pub(crate) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
     if let Some(first) = overdue.iter().find(|backup| backup.failed.is_some()).or(overdue.first()) {
         let vms: Vec<&str> = overdue.iter().map(|backup| backup.vm.as_str()).collect();
         let what =
-            format!("the backup of {} is overdue; the latest of {}: {}", vms.join(", "), first.vm, first.words());
+            format!("the backup of {} is overdue; the latest of {}: {}", vms.join(", "), first.vm, first.describe());
         found.push(
-            Trouble::new(Kind::BackupOverdue, None, what).hapair(&format!("backup run {}", vms.join(" ")), "none"),
+            Problem::new(Kind::BackupOverdue, None, what).hapair(&format!("backup run {}", vms.join(" ")), "none"),
         );
     }
     let prunes = seen.answers.backup.as_ref().is_some_and(|backup| !backup.destination.append_only);
@@ -200,18 +200,18 @@ pub(crate) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
         .filter(|_| days >= 8)
         .map(|(node, _)| (node, format!("no old backup has been removed for {days} days")));
     if let Some((node, what)) = failed.or(late).filter(|_| prunes && !backups.is_empty() && found.is_empty()) {
-        let trouble = Trouble::new(Kind::BackupNotPruned, None, what);
-        found.push(trouble.mend(node, "hapair-backup prune", "none: it keeps what backup.keep asks for"));
+        let problem = Problem::new(Kind::BackupNotPruned, None, what);
+        found.push(problem.remedy(node, "hapair-backup prune", "none: it keeps what backup.keep asks for"));
     }
-    found.extend(of_repositories(seen, backups));
+    found.extend(repository_problems(seen, backups));
     for vm in seen.vms.iter().map(|vm| &vm.name) {
         let words = note(&format!("restore-{vm}")).map(|(_, note)| note.split(' ').collect::<Vec<_>>());
         if let Some([id, source, _, "begun", options @ ..]) = words.as_deref() {
-            let trouble =
-                Trouble::new(Kind::RestoreUnfinished, None, format!("the restore of {vm} has not finished")).about(vm);
+            let problem =
+                Problem::new(Kind::RestoreUnfinished, None, format!("the restore of {vm} has not finished")).about(vm);
             let copy = if options.contains(&"--copy") { " --copy" } else { "" };
             let command = format!("backup restore {source} --id {id}{copy} --as {vm}");
-            found.push(trouble.hapair(&command, "none: it continues the restore").confirmed_by(vm));
+            found.push(problem.hapair(&command, "none: it continues the restore").confirmed_by(vm));
         }
     }
     found
@@ -221,10 +221,10 @@ pub(crate) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
 mod tests {
     use crate::answers::load::{Secrets, text};
     use crate::answers::written;
-    use crate::judge::status::ClusterStatus;
-    use crate::judge::status::tests::{GOOD, MOUNTS, answers, node};
+    use crate::diagnosis::status::ClusterStatus;
+    use crate::diagnosis::status::tests::{GOOD, MOUNTS, answers, node};
 
-    fn troubles(schedule: &str, notes: [&[(&str, &str)]; 2]) -> Vec<String> {
+    fn problems(schedule: &str, notes: [&[(&str, &str)]; 2]) -> Vec<String> {
         let file = written::text(&answers()).expect("answers");
         let file = format!("{file}backup: {{repository: /mnt, password: x, schedule: {schedule}}}\n");
         let here = std::path::Path::new(".");
@@ -235,22 +235,22 @@ mod tests {
             node.notes = all.map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect();
             Ok(node)
         });
-        ClusterStatus::judge(&answers, nodes).troubles.into_iter().map(|trouble| trouble.what).collect()
+        ClusterStatus::evaluate(&answers, nodes).problems.into_iter().map(|problem| problem.what).collect()
     }
 
     #[test]
     fn a_backup_is_overdue_unless_either_node_knows_a_recent_one() {
         let old = [("backup-done-vm01", "5000"), ("backup-failed-vm01", "6000 it is full")];
-        assert!(matches!(&troubles("daily", [&old, &[]])[..], [what] if what.ends_with("has failed: it is full")));
-        assert!(matches!(&troubles("daily", [&[], &[]])[..], [what] if what.ends_with("none yet")));
-        assert!(troubles("daily", [&old, &[("backup-done-vm01", "190000")]]).is_empty());
-        assert!(troubles("weekly", [&old, &[]]).is_empty() && troubles("never", [&[], &[]]).is_empty());
+        assert!(matches!(&problems("daily", [&old, &[]])[..], [what] if what.ends_with("has failed: it is full")));
+        assert!(matches!(&problems("daily", [&[], &[]])[..], [what] if what.ends_with("none yet")));
+        assert!(problems("daily", [&old, &[("backup-done-vm01", "190000")]]).is_empty());
+        assert!(problems("weekly", [&old, &[]]).is_empty() && problems("never", [&[], &[]]).is_empty());
     }
 
     #[test]
     fn a_late_copy_or_prune_damage_and_a_failed_boot_are_reported() {
         let with = |keys: &str, notes: &[(&str, &str)]| {
-            troubles(&format!("weekly{keys}"), [&[("backup-done-vm01", "190000")], notes])
+            problems(&format!("weekly{keys}"), [&[("backup-done-vm01", "190000")], notes])
         };
         let (copy, long_ago) = (", copy: {repository: /far}", ("backup-connected", "-900000"));
         for (keys, notes, expected) in [

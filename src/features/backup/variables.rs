@@ -69,7 +69,7 @@ fn settings(destination: &Destination, prefix: &str) -> String {
 }
 
 /// The host files that hapair itself creates for the VM `vm`: a demo guest's kernel and initrd, and cloud-init's seed.
-pub fn own_files(answers: &Answers, vm: &str) -> Vec<String> {
+pub fn generated_files(answers: &Answers, vm: &str) -> Vec<String> {
     let folders =
         [format!("{}/{vm}", crate::plan::variables::media::FOLDER), crate::plan::variables::vm_folder(answers, vm)];
     folders
@@ -79,7 +79,7 @@ pub fn own_files(answers: &Answers, vm: &str) -> Vec<String> {
 }
 
 /// The number and path of each volume that a restore of this VM writes to.
-pub fn targets(answers: &Answers, vm: &Vm, variables: &Value) -> Vec<(u32, String)> {
+pub fn restore_targets(answers: &Answers, vm: &Vm, variables: &Value) -> Vec<(u32, String)> {
     let volumes = variables["volumes"].as_array().into_iter().flatten();
     let volume = |it: &Value| Some((u32::try_from(it["number"].as_u64()?).ok()?, it["path"].as_str()?.to_owned()));
     let mut all: Vec<_> = volumes.filter_map(volume).collect();
@@ -99,7 +99,7 @@ pub(crate) fn of_vm(answers: &Answers, vm: &Vm, id: &VmId, variables: &Value) ->
     }
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let (mirrored, kvm) = (answers.storage.layout == Layout::DrbdPerVm, answers.hypervisor.kind == HypervisorKind::Kvm);
-    let paths = targets(answers, vm, variables);
+    let paths = restore_targets(answers, vm, variables);
     let volumes: Vec<String> = if mirrored {
         let line = |it: &Value| format!("{} /dev/{GROUP}/{} {}", it["number"], text(&it["backing"]), it["minor"]);
         variables["volumes"].as_array().into_iter().flatten().map(line).collect()

@@ -7,13 +7,13 @@ use super::comparison::Comparison;
 use crate::answers::{Answers, Layout};
 use crate::command::operation::{Consent, Operation, Options, Runner, node_named};
 use crate::command::recover::split_brain::check_vm;
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit::WrongUsage;
-use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::plan::operation::Invocation;
 use crate::plan::variables;
 use crate::run::failure::refused;
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 const SEE_STATUS: &str = "`hapair status` says what to do";
@@ -32,8 +32,8 @@ pub fn run(setup: &Setup, vm: Option<&str>, keep: &str, options: &Options<'_>) -
     let resource = vm.map_or_else(|| answers.storage.resource.clone(), variables::mirror);
 
     let runner = Runner::begin(setup, format!("recover copies {}", vm.unwrap_or_default()).trim_end(), options)?;
-    let session = runner.live(&Setup::connect_even_one, Needs::Both("a repair needs both copies"))?;
-    let propose = || propose(answers, &ClusterStatus::look(answers, &session.pair), &resource, keep);
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Both("a repair needs both copies"))?;
+    let propose = || propose(answers, &ClusterStatus::query(answers, &session.pair), &resource, keep);
     let (shown, invocation) = propose()?;
     let mut consent = Consent::cluster(setup, "");
     if let Some(vm) = vm {
@@ -49,7 +49,7 @@ pub fn run(setup: &Setup, vm: Option<&str>, keep: &str, options: &Options<'_>) -
     let preview = Some(preview(&resource, &shown, answers.names()[keep]));
     let operation = Operation::load(setup, &invocation)?;
     let summary = Box::new(|changed: usize| {
-        let after = ClusterStatus::look(answers, &session.pair).comparison(&resource).unwrap_or_default();
+        let after = ClusterStatus::query(answers, &session.pair).comparison(&resource).unwrap_or_default();
         let mut lines = (operation.summary)(changed)?;
         if after.rewritten > 0 {
             lines.push(format!(

@@ -11,7 +11,7 @@ use super::protocol::{Import, Record};
 use crate::answers::load::value;
 use crate::answers::{HypervisorKind, Layout};
 use crate::command::operation::Options;
-use crate::command::say;
+use crate::command::print_message;
 use crate::command::vm::described::refuse_other_file;
 use crate::exit::{self, WrongUsage};
 use crate::node::{At, Cmd, Pair};
@@ -74,7 +74,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     ensure!(request.new_name.is_none() || request.guests.len() == 1, WrongUsage("--as is for one guest".to_owned()));
     let pair = setup.connect(false)?;
     if request.guests.is_empty() {
-        return guests::show(&guests::ask(&pair, &request.source, &[])?, options.format);
+        return guests::show(&guests::query(&pair, &request.source, &[])?, options.format);
     }
     // Each cut-over changes the answers.
     let mut latest = None;
@@ -86,7 +86,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
             let is_done =
                 request.cut_over && record.is_some_and(|it| it.is_complete && it.import.host == request.source);
             ensure!(is_done, WrongUsage(format!("there is already a VM {name}; choose another name with --as")));
-            say(&format!("{name} has been cut over already."));
+            print_message(&format!("{name} has been cut over already."));
             continue;
         }
         let import = match &record {
@@ -122,7 +122,7 @@ fn current(pair: &Pair, request: &Request, name: &str, record: Option<&Record>) 
     let copied = record.map(|it| &it.import).filter(|it| it.host == host).map(|it| &it.guest);
     // Release 0.3.0 named an ESXi guest after its .vmx file.
     let copied = copied.filter(|it| it.id.ends_with(&format!("/{name}.vmx")));
-    let guest = guests::one(pair, &host, name, copied)?;
+    let guest = guests::find_one(pair, &host, name, copied)?;
     let mut import = Import { host, guest, bridges: request.bridge.clone() };
     let Some(Record { import: earlier, is_complete, .. }) = record else { return Ok(import) };
     if import.bridges.is_empty() {

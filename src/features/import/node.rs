@@ -19,7 +19,7 @@ use anyhow::Result;
 use self::qemu::Qemu;
 use self::replica::Replica;
 use self::source::Source;
-use super::protocol::{Candidate, Goal, Order};
+use super::protocol::{Candidate, Goal, JobInput};
 use crate::features::backup::node::job::Job;
 use crate::features::backup::node::{boot, host, restore, thin};
 use crate::pair::guest::isolated;
@@ -27,7 +27,7 @@ use crate::plan::variables::{UEFI_VOLUME, backing};
 
 /// Runs the job. Returns the number of bytes read, followed by a remark.
 pub(crate) fn run(job: &Job<'_>) -> Result<String> {
-    let order: Order = serde_json::from_slice(&fs::read(job.file("input"))?)?;
+    let order: JobInput = serde_json::from_slice(&fs::read(job.file("input"))?)?;
     let (source, guest) = (Source::connect(&order.import.host), &order.import.guest);
     if matches!(order.goal, Goal::Discard) {
         let left = source.and_then(|source| release(&source, guest)).inspect_err(|why| host::log(&format!("{why:#}")));
@@ -37,7 +37,7 @@ pub(crate) fn run(job: &Job<'_>) -> Result<String> {
     copy(job, &source, &order).map_err(|error| source.explain(error))
 }
 
-fn copy(job: &Job<'_>, source: &Source, order: &Order) -> Result<String> {
+fn copy(job: &Job<'_>, source: &Source, order: &JobInput) -> Result<String> {
     let (mut replica, guest) = (Replica::open(job, source, order), &order.import.guest);
     // Never overwrite a complete copy: the guest may have run on this pair since.
     if replica.is_complete() {
@@ -73,7 +73,7 @@ fn release(source: &Source, guest: &Candidate) -> Result<()> {
         return Ok(());
     }
     // A guest that runs but is disabled is left from a cut-over that was abandoned before the shutdown.
-    if source.affirms("is_disabled", &guest.id)? {
+    if source.is_true("is_disabled", &guest.id)? {
         source.enable(&guest.id)?;
     }
     Qemu::attach(source, guest)?.forget()
@@ -85,12 +85,12 @@ fn remove_trackers(source: &Source, guest: &Candidate) -> Result<()> {
 }
 
 /// Test-boots snapshots of the copy, so that the copy stays identical to the source.
-fn test(job: &Job<'_>, order: &Order, definition: &str) -> Result<String> {
+fn test(job: &Job<'_>, order: &JobInput, definition: &str) -> Result<String> {
     fs::write(job.file("input"), definition)?;
     for (number, device) in &order.targets {
         let copy = isolated::volume(job.vm, *number, *number < UEFI_VOLUME);
         if let Some(name) = thin::name_of(&copy) {
-            job.temporary(std::slice::from_ref(&copy))?;
+            job.record_temporary(std::slice::from_ref(&copy))?;
             let origin = thin::path(&backing(job.vm, *number));
             host::run(&["lvcreate", "-q", "--snapshot", "--ignoreactivationskip", "--name", name, &origin])?;
         } else {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::pair::cluster::ClusterView;
-pub use crate::pair::guest::taken::candidate::{Candidate, Disk};
+pub use crate::pair::guest::imported::candidate::{Candidate, Disk};
 
 /// The `hapair` subcommand that runs import jobs.
 pub const COMMAND: &str = "import-node";
@@ -38,7 +38,7 @@ pub enum Goal {
 
 /// The input of a job.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Order {
+pub struct JobInput {
     pub import: Import,
     pub goal: Goal,
     /// Seconds for the test's boot, or the original's shutdown.
@@ -47,7 +47,7 @@ pub struct Order {
     pub targets: Vec<(u32, String)>,
 }
 
-impl Order {
+impl JobInput {
     /// The device of the volume with this number, if the VM has one.
     pub fn target(&self, volume: u32) -> Option<&str> {
         self.targets.iter().find(|(number, _)| *number == volume).map(|(_, device)| device.as_str())

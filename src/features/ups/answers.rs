@@ -170,12 +170,12 @@ impl Reader<'_> {
             return Some(UpsLink::Server { address: self.take(section, "server", server)?, user, password });
         }
         self.exclude(section, "driver", &["user", "password"], ", which needs no login; delete this line");
-        let name = self.needed(section, "driver", driver)?.value;
+        let name = self.read_required(section, "driver", driver)?.value;
         let options = self.texts(section, "options", option).into_iter().map(|got| got.value).collect();
         let community = section.entry("community").and_then(|entry| self.secret(entry, &section.path_of("community")));
         let (port, cable) = if name == SNMP_DRIVER {
             self.exclude(section, "driver: snmp-ups", &["cable"], ", which each node reads itself; delete this line");
-            (self.needed(section, "port", net::host).map(|got| got.value), None)
+            (self.read_required(section, "port", net::host).map(|got| got.value), None)
         } else {
             self.exclude(section, &format!("driver: {name}"), &["community"], "; delete this line");
             if !finds_its_port(name) && !section.has("port") {

@@ -3,7 +3,7 @@
 
 use super::settings::{LOGIN_ADVICE, LOGIN_FAILURE, Reading, SHUTDOWN_FLAG_ADVICE, Settings};
 use crate::answers::Answers;
-use crate::judge::preflight::Finding;
+use crate::diagnosis::preflight::Finding;
 use crate::node::{At, Cmd, Pair};
 
 /// Queries both nodes and returns the warnings about their UPSes.

@@ -26,15 +26,15 @@ pub enum UpsCommand {
     Wait,
 }
 
-pub(crate) fn run(args: &OperationArgs, places: GlobalOptions, order: UpsCommand) -> anyhow::Result<u8> {
+pub(crate) fn run(args: &OperationArgs, global_options: GlobalOptions, order: UpsCommand) -> anyhow::Result<u8> {
     match order {
         UpsCommand::Watch => watch::run().map(|()| exit::DONE),
         UpsCommand::Wait => watch::wait_for_mains().map(|()| exit::DONE),
         UpsCommand::Respond(response) => {
-            let source = needed(args.answers.clone(), &places, "ups")?;
+            let source = needed(args.answers.clone(), &global_options, "ups")?;
             // Restarting one guest that can't migrate live is better than losing all guests.
             let ignore = vec![LIVE_MIGRATION.to_owned()];
-            let setup = Setup { ignore, ..open(&source, places, Secrets::Resolve, Purpose::AsWritten)? };
+            let setup = Setup { ignore, ..open(&source, global_options, Secrets::Resolve, Purpose::AsWritten)? };
             operate(&source, args, None, |how| command::run(&setup, response, how))
         }
     }

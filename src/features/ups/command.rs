@@ -13,13 +13,13 @@ use crate::answers::FencingMethod;
 use crate::command::node;
 use crate::command::node::NodeOperation;
 use crate::command::operation::{Operation, Options, Runner};
-use crate::command::{power, say};
+use crate::command::{power, print_message};
+use crate::diagnosis::status::ClusterStatus;
 use crate::exit::{self, WrongUsage};
-use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd};
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 /// This file exists from a node's decision to leave until the node is off.
@@ -57,13 +57,13 @@ pub fn run(setup: &Setup, response: Response, options: &Options<'_>) -> Result<u
     let elsewhere = || WrongUsage("`hapair ups` is for a node of a pair that has `ups` in its answers".to_owned());
     let at = setup.local().filter(|_| !answers.ups.is_empty()).ok_or_else(elsewhere)?;
     let runner = Runner::urgent(setup, &format!("ups {verb}"), options);
-    let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
-    let look = || ClusterStatus::quick_look(answers, &session.pair, None).0;
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Either)?;
+    let look = || ClusterStatus::quick_query(answers, &session.pair, None).0;
     let plain = Invocation::new(&format!("ups-{verb}"), json!({"node": names[at], "peer": names[at.peer()]}));
     let invocation = match response {
         Response::Start | Response::Resume => plain,
         Response::Drain => {
-            let status = ClusterStatus::look(answers, &session.pair);
+            let status = ClusterStatus::query(answers, &session.pair);
             let (drain, _) = node::prepare(setup, &status, at, NodeOperation::Drain, &plain.name)?;
             drain.with(json!({"is_own_standby": !is_in_standby(&status, names[at])}))
         }
@@ -88,14 +88,14 @@ pub fn run(setup: &Setup, response: Response, options: &Options<'_>) -> Result<u
                 }
                 other => matches!(other, FencingMethod::Ipmi { .. }),
             };
-            let has_bmc = answers.fencing.method.single().iter().any(has_switch);
+            let has_bmc = answers.fencing.method.individual_methods().iter().any(has_switch);
             plain.with(json!({"how": if has_bmc { "poweroff" } else { "reboot" }}))
         }
         Response::Wake => {
             let (peer, is_back) = (session.pair.at(at.peer()), Cmd::read(["test", "!", "-e", LEAVING]));
             if session.absent.is_some() || !peer.exec(&is_back).is_ok_and(|output| output.ok()) {
                 if options.dry_run {
-                    say(&format!("{} would be switched on.", peer.name));
+                    print_message(&format!("{} would be switched on.", peer.name));
                 } else {
                     power::switch_on(&answers.fencing.method, at.peer(), None)
                         .map_err(|why| anyhow!("{} can't be switched on: {why}", peer.name))?;

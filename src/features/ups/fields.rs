@@ -1,7 +1,7 @@
 //! The keys of the section `ups` of the answers file.
 
 use super::nut;
-use crate::answers::fields::Need::{Default, Optional, When};
+use crate::answers::fields::Requirement::{Default, Optional, When};
 use crate::answers::fields::Shape::{Any, OneOf, Pattern};
 use crate::answers::fields::field::{Field, Kind, field, secret, text};
 use crate::answers::load::form::{self, Form, forms};

@@ -9,7 +9,7 @@ const HALF: u64 = 50;
 /// Percent. A UPS on mains keeps its battery at least this full.
 pub const FULL: u64 = 90;
 /// Seconds. If the UPS reports no charge, a runtime above this contradicts the `LB` flag.
-const AMPLE: u64 = 600;
+const AMPLE_RUNTIME: u64 = 600;
 /// Plausible runtimes in seconds. For "unknown", devices report 0 or the largest 16- or 32-bit number, as seconds or as
 /// minutes.
 const REAL_RUNTIMES: std::ops::Range<u64> = 10..0xFFFE;
@@ -32,12 +32,12 @@ pub struct Reading {
     pub runtime: Option<u64>,
     /// Ambiguous indicators, which the watcher compares with earlier readings.
     #[serde(skip)]
-    pub signs: Signs,
+    pub signs: Indicators,
 }
 
 /// The parts of a reading that mean one thing on some devices and another thing on others.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Signs {
+pub struct Indicators {
     /// `LB`, which some devices set permanently or only briefly.
     pub says_low: bool,
     /// `FSD`, "forced shutdown", which some devices set permanently.
@@ -85,7 +85,7 @@ impl Reading {
         };
         // A calibration drains the battery although mains power is present.
         let is_off_line = !has("CAL") && (has("OB") || !has("OL") && !has("BYPASS"));
-        let signs = Signs {
+        let signs = Indicators {
             says_low: has("LB"),
             says_shutdown: has("FSD"),
             is_shutdown_ordered: flags.first() == Some(&"FSD"),
@@ -112,7 +112,7 @@ impl Reading {
 
     /// Whether the charge or runtime is high enough to contradict a low-battery flag.
     pub fn has_good_numbers(&self) -> bool {
-        self.charge.map_or(self.runtime > Some(AMPLE), |percent| percent > HALF)
+        self.charge.map_or(self.runtime > Some(AMPLE_RUNTIME), |percent| percent > HALF)
     }
 
     /// Whether the battery will last longer than `seconds`. If the UPS reports no runtime, any charge above half counts
@@ -122,7 +122,7 @@ impl Reading {
     }
 
     /// `on battery, 80 %, 12 min`
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let parts = [
             Some(if self.on_battery { "on battery" } else { "on mains" }.to_owned()),
             self.charge.map(|charge| format!("{charge} %")),
@@ -156,7 +156,7 @@ mod tests {
             ("battery.runtime: 900\nups.status: OL FSD", "on mains, 15 min, shutdown flag set", true),
             ("battery.runtime: 900\nups.status: FSD OB", "on battery, 15 min, shutdown flag set", false),
         ] {
-            assert_eq!(read(text).map(|it| (it.words(), it.outlasts(300))), Ok((words.to_owned(), outlasts)));
+            assert_eq!(read(text).map(|it| (it.describe(), it.outlasts(300))), Ok((words.to_owned(), outlasts)));
         }
         assert!(read("ups.status: WAIT").is_err() && read("").is_err());
     }
@@ -174,7 +174,7 @@ mod tests {
             ("OB LB", "0", "0", "on battery, 0 %, 0 min"),
         ] {
             let text = format!("ups.status: {status}\nbattery.charge: {charge}\nbattery.runtime: {runtime}");
-            assert_eq!(read(&text).unwrap().words(), words, "{text}");
+            assert_eq!(read(&text).unwrap().describe(), words, "{text}");
         }
     }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-pub use super::reading::{FULL, Reading, Signs};
+pub use super::reading::{FULL, Indicators, Reading};
 use crate::answers::{Answers, Secret, UpsLink};
 use crate::node::At;
 
@@ -23,7 +23,7 @@ pub const SHUTDOWN_FLAG_ADVICE: &str = "if the UPS always sets this flag, use th
 /// The id of the cluster's `stop-all-resources` setting while it is set because of a low battery.
 pub const HOLD: &str = "hapair-ups-hold";
 /// The minimum throughput assumed for a live migration.
-const MOVED_MIB_PER_SECOND: u64 = 60;
+const MIGRATION_MIB_PER_SECOND: u64 = 60;
 
 /// The settings of one node's UPS watcher.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,8 +59,8 @@ impl Settings {
             (_, Some(node)) if node != at.index() => format!("{}@{}", ups.name(), answers.nodes[node].address),
             _ => format!("{}@127.0.0.1", ups.name()),
         });
-        let moves = answers.vms.iter().map(|vm| 15 + vm.memory_mib().unwrap_or_default() / MOVED_MIB_PER_SECOND);
-        let move_time = (60 + moves.sum::<u64>()) * answers.pace();
+        let moves = answers.vms.iter().map(|vm| 15 + vm.memory_mib().unwrap_or_default() / MIGRATION_MIB_PER_SECOND);
+        let move_time = (60 + moves.sum::<u64>()) * answers.timeout_factor();
         Some(Self { own, peer, serves_peer, shutdown_time: answers.shutdown_time(), move_time, foreign, second_reader })
     }
 }

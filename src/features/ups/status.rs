@@ -4,11 +4,11 @@ use super::settings::LEFT;
 use super::settings::{HOLD, LOGIN_ADVICE, LOGIN_FAILURE, Reading, Settings};
 use crate::answers::{Answers, UpsLink};
 use crate::command::status::prometheus::Gauges;
+use crate::diagnosis::status::CheckContext;
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::node::NodeStatus;
+use crate::diagnosis::status::problem::{Kind, Problem};
 use crate::features::NodeRow;
-use crate::judge::status::CheckContext;
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::node::NodeStatus;
-use crate::judge::status::trouble::{Kind, Trouble};
 use crate::node::named::Reads;
 use crate::node::{At, Cmd, Output};
 
@@ -45,13 +45,13 @@ impl UpsStatus {
     }
 
     /// A short description for a table cell.
-    pub fn words(&self) -> String {
-        self.reading.as_ref().map_or_else(|_| "no answer".to_owned(), Reading::words)
+    pub fn describe(&self) -> String {
+        self.reading.as_ref().map_or_else(|_| "no answer".to_owned(), Reading::describe)
     }
 }
 
 /// Adds the UPS problems. If a low battery has stopped all VMs, also rewords the `all-stopped` problem to say so.
-pub(crate) fn add_troubles(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
+pub(crate) fn add_problems(seen: CheckContext<'_>, found: &mut Vec<Problem>) {
     let is_shared = seen.answers.ups.len() == 1;
     let is_waiting = |name: &str| {
         seen.reached().any(|(it, node)| it == name && node.outputs["ups-left"].ok() && node.cluster.is_err())
@@ -59,7 +59,7 @@ pub(crate) fn add_troubles(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
     for (name, ups) in seen.reached().filter_map(|(name, node)| Some((name, UpsStatus::of(node)?))) {
         if !ups.is_watched {
             let what = format!("{name} does not watch its UPS, so an empty battery would crash its guests");
-            found.push(Trouble::new(Kind::UpsUnwatched, Some(name), what).hapair("install", "none"));
+            found.push(Problem::new(Kind::UpsUnwatched, Some(name), what).hapair("install", "none"));
         }
         for stopped in found.iter_mut().filter(|it| ups.holds_vms && it.kind == Kind::AllStopped) {
             "the VMs are off because a battery ran low; they start by themselves once the mains are back and it has recharged"
@@ -68,21 +68,22 @@ pub(crate) fn add_troubles(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
         if is_waiting(name) {
             let what = format!("{name} has left the pair because its battery ran low, and waits for the mains");
             let advice = "check the mains; the node joins by itself once its battery has recharged";
-            found.push(Trouble::new(Kind::UpsWaiting, Some(name), what).safe("the UPS", advice));
+            found.push(Problem::new(Kind::UpsWaiting, Some(name), what).safe("the UPS", advice));
         }
         let reading = match &ups.reading {
             Ok(reading) => reading,
             Err(why) => {
                 let what = format!("{name} can't read its UPS, and would not notice a power cut: {why}");
                 found.push(
-                    Trouble::new(Kind::UpsLost, Some(name), what).look("both nodes", "journalctl -n 20 -u 'nut-*'"),
+                    Problem::new(Kind::UpsLost, Some(name), what)
+                        .diagnostic("both nodes", "journalctl -n 20 -u 'nut-*'"),
                 );
                 continue;
             }
         };
         if let Some(why) = &ups.login_failure {
             let what = format!("the NUT server would not wait for {name}, which {why}");
-            found.push(Trouble::new(Kind::UpsNoLogin, Some(name), what).safe("the answers", LOGIN_ADVICE));
+            found.push(Problem::new(Kind::UpsNoLogin, Some(name), what).safe("the answers", LOGIN_ADVICE));
         }
         let (node, whose) = if is_shared { (None, "both nodes") } else { (Some(name), name) };
         for (kind, applies, advice) in [
@@ -90,8 +91,8 @@ pub(crate) fn add_troubles(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
             (Kind::UpsWorn, reading.worn, "replace its battery"),
         ] {
             if applies && !found.iter().any(|known| known.kind == kind && known.node.as_deref() == node) {
-                let what = format!("the UPS of {whose} is {}", reading.words());
-                found.push(Trouble::new(kind, node, what).safe("the UPS", advice));
+                let what = format!("the UPS of {whose} is {}", reading.describe());
+                found.push(Problem::new(kind, node, what).safe("the UPS", advice));
             }
         }
     }
@@ -102,7 +103,7 @@ pub(super) fn node_row(answers: &Answers, node: Option<&NodeStatus>) -> NodeRow 
     let reading = ups.as_ref().and_then(|ups| ups.reading.as_ref().ok());
     NodeRow {
         title: "UPS",
-        text: (!answers.ups.is_empty()).then(|| ups.iter().map(UpsStatus::words).collect()),
+        text: (!answers.ups.is_empty()).then(|| ups.iter().map(UpsStatus::describe).collect()),
         is_good: reading.is_some_and(|reading| !reading.on_battery && !reading.worn),
         json: ("ups", serde_json::json!(reading)),
     }

@@ -2,14 +2,14 @@
 
 use crate::answers::SNMP_DRIVER;
 use crate::answers::load::{net, value};
-use crate::ui::wizard::Known;
+use crate::ui::wizard::QuestionContext;
 use crate::ui::wizard::question::{Choice, Question};
 use crate::ui::wizard::secret::Secret;
 
 const PART: &str = "Power";
 
 /// The next question about the UPS. Only asked for a new pair with a mirror for each VM.
-pub(crate) fn question(known: &Known<'_>) -> Option<Question> {
+pub(crate) fn question(known: &QuestionContext<'_>) -> Option<Question> {
     if !known.new || known.draft.machines() != 2 || known.draft.get("storage.layout")? != "drbd-per-vm" {
         return None;
     }
@@ -26,7 +26,7 @@ pub(crate) fn question(known: &Known<'_>) -> Option<Question> {
     Some(question.because(known.step("ups", "ups")))
 }
 
-fn link(known: &Known<'_>, n: usize, is_shared: bool) -> Option<Question> {
+fn link(known: &QuestionContext<'_>, n: usize, is_shared: bool) -> Option<Question> {
     let (note, key) = (format!("@ups:{n}"), move |key: &str| format!("ups[{n}].{key}"));
     let whose = if is_shared { "the UPS".to_owned() } else { format!("the UPS of {}", known.name(n)) };
     let lacks = |name: &str| !known.draft.has(&key(name));

@@ -11,7 +11,7 @@ use super::accounts::{CONFIRMED, Role, TOKEN_PREFIX, Token, User, Users, secrets
 use super::store::{read, store};
 use crate::answers::load::value;
 use crate::command::steps::columns;
-use crate::command::{print, print_json, say};
+use crate::command::{print, print_json, print_message};
 use crate::exit::{self, WrongUsage};
 use crate::node::{Cmd, Node};
 use crate::run::failure::{failed, unreachable};
@@ -84,7 +84,7 @@ fn name(text: &str) -> Result<String, String> {
 /// # Errors
 /// A name that is unknown or in use (2), no node that answers (5).
 pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) -> Result<u8> {
-    let pair = setup.connect_even_one(!dry_run)?;
+    let pair = setup.connect_available(!dry_run)?;
     let (mut users, nodes) = read(&pair)?;
     let known = |name: &str| {
         users
@@ -111,17 +111,17 @@ pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) 
     };
     users.set(name, user);
     if dry_run {
-        say("Nothing was changed. The users would be:");
+        print_message("Nothing was changed. The users would be:");
         return list(&users, format);
     }
     store(&nodes, &users)?;
     if setup.answers.web.is_none() {
-        say("The nodes serve no page yet: add `web: {}` to the answers, and run hapair install.");
+        print_message("The nodes serve no page yet: add `web: {}` to the answers, and run hapair install.");
     }
     if format == Format::Json {
         print_json(&format!("{:#}\n", serde_json::Value::from_iter(new_secrets)))?;
     } else if !new_secrets.is_empty() {
-        say("This is shown only once:");
+        print_message("This is shown only once:");
         print(&new_secrets.into_iter().map(|(_, text)| text + "\n").collect::<String>())?;
     }
     Ok(exit::DONE)
@@ -130,7 +130,7 @@ pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) 
 /// Makes the reachable nodes admit all users in this list, until their next boot.
 fn confirm(nodes: &[&Node], users: &Users, dry_run: bool, format: Format) -> Result<u8> {
     if dry_run {
-        say("Nothing was changed. These users would be admitted:");
+        print_message("Nothing was changed. These users would be admitted:");
         return list(users, format);
     }
     store(nodes, users)?;
@@ -139,7 +139,7 @@ fn confirm(nodes: &[&Node], users: &Users, dry_run: bool, format: Format) -> Res
         let what = output.errors().trim().to_owned();
         ensure!(output.ok(), failed(Some(&node.name), what, "correct that, and repeat the command"));
     }
-    say("These users are admitted now. Lock or remove any who should not be:");
+    print_message("These users are admitted now. Lock or remove any who should not be:");
     list(users, format)
 }
 
@@ -213,7 +213,7 @@ fn list(users: &Users, format: Format) -> Result<u8> {
         return Ok(exit::DONE);
     }
     for (name, _) in users.all().filter(|(_, it)| it.is_in_conflict) {
-        say(&format!(
+        print_message(&format!(
             "warning: {name} is locked, because each node has changed that user while the other was away; check the role and \
              tokens, then: hapair user change {name} --locked=false"
         ));

@@ -3,7 +3,7 @@
 use anyhow::{Context as _, Result, ensure};
 
 use super::accounts::{EXCHANGE, FILE, Users};
-use crate::command::say;
+use crate::command::print_message;
 use crate::node::{At, Cmd, Node, Pair};
 use crate::run::audit;
 use crate::run::failure::{failed, refused, unreachable};
@@ -19,7 +19,7 @@ pub(crate) fn read(pair: &Pair) -> Result<(Users, Vec<&Node>)> {
                 nodes.push(node);
             }
             Err(lost) if lost.is_absence() && replies.iter().any(Result::is_ok) => {
-                say(&format!(
+                print_message(&format!(
                     "warning: {} can't be reached; it asks its peer for the users when it is back",
                     node.name
                 ));

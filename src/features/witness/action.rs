@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
 use crate::node::{At, Cmd, Output};
-use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, Told};
+use crate::plan::action::{Act, ByHand, NodeValue, ProbeOutputs, State, WriteCommand};
 
 const SERVER: &str = include_str!("action/server.sh");
 const CLIENT: &str = include_str!("action/client.sh");
@@ -63,12 +63,12 @@ impl Witness {
         [Cmd::read_sh(&call(CLIENT, "look"), [&self.address])].into_iter().chain(witness).collect()
     }
 
-    fn reach(&self, at: At) -> Order {
-        Order::new(at, Cmd::write_sh(&call(CLIENT, "reach"), [&self.address]))
+    fn reach(&self, at: At) -> WriteCommand {
+        WriteCommand::new(at, Cmd::write_sh(&call(CLIENT, "reach"), [&self.address]))
     }
 
-    fn import(&self, at: At, credentials: String) -> Order {
-        Order::new(at, Cmd::write_sh(&call(CLIENT, "import"), [&self.address]).stdin(credentials).secret(true))
+    fn import(&self, at: At, credentials: String) -> WriteCommand {
+        WriteCommand::new(at, Cmd::write_sh(&call(CLIENT, "import"), [&self.address]).stdin(credentials).secret(true))
     }
 
     /// Returns a refusal if the chosen machine can't be the witness.
@@ -120,11 +120,11 @@ impl Act for WitnessServer {
         self.0.reads(at)
     }
 
-    fn judges_silence(&self) -> bool {
+    fn evaluates_timeouts(&self) -> bool {
         true
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let witness = of_witness(seen);
         match (witness.ok(), of_a_node(seen)) {
             // The witness was set up earlier. That it is down now is for `status` to report.
@@ -139,12 +139,12 @@ impl Act for WitnessServer {
         }
     }
 
-    fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let install = Cmd::write_sh(&call(SERVER, "apply"), [&self.0.cluster]).timeout(Duration::from_secs(1800));
-        Ok(vec![Order::new(At::First, install.on_witness())])
+        Ok(vec![WriteCommand::new(At::First, install.on_witness())])
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some("corosync-qnetd keeps running on the witness, which may serve other clusters.".to_owned())
     }
 }
@@ -158,11 +158,11 @@ impl Act for WitnessCertificate {
         self.0.reads(at)
     }
 
-    fn judges_silence(&self) -> bool {
+    fn evaluates_timeouts(&self) -> bool {
         true
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [client, _server] = seen.of_both();
         match credentials(of_witness(seen)).or_else(|| of_a_node(seen)) {
             None => State::Unknown("the witness has not issued it yet".to_owned()),
@@ -171,7 +171,7 @@ impl Act for WitnessCertificate {
         }
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [client, _server] = seen.of_both();
         let issued = credentials(of_witness(seen));
         // Test the connection first: a witness that has a vote but can't be reached is worse than none.
@@ -185,14 +185,14 @@ impl Act for WitnessCertificate {
         let text = "the credentials that the witness has issued".to_owned();
         let read = Cmd::read(["cat", &format!("/etc/corosync/qnetd/hapair-{}", self.0.cluster)]).on_witness();
         let orders = At::BOTH.into_iter().flat_map(|at| [self.0.reach(at), self.0.import(at, text.clone())]).collect();
-        Ok(ByHand { orders, told: vec![Told { text, at: At::First, read }], decide: None })
+        Ok(ByHand { orders, told: vec![NodeValue { text, at: At::First, read }], decide: None })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::action::says;
+    use crate::plan::action::output_of;
 
     const READY: &str = "boot w\nmac 52:54:00:00:00:09\nsystem debian\nservice up\ncredentials ca key\n";
     const HAS: &str = "boot n\ncredentials ca key\n";
@@ -202,10 +202,10 @@ mod tests {
         let own =
             Witness { cluster: "office".to_owned(), address: "w".to_owned(), nodes: ["a", "b"].map(str::to_owned) };
         let lost = Output { code: 255, stderr: b"the witness cannot be reached".to_vec(), ..Output::default() };
-        let (first, second) = ([says(first), witness.map_or(lost, says)], [says(second)]);
+        let (first, second) = ([output_of(first), witness.map_or(lost, output_of)], [output_of(second)]);
         let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
-        let orders = WitnessCertificate(own.clone()).orders(At::First, &seen).map_or(0, |orders| orders.len());
-        match WitnessServer(own).judge(At::First, &seen) {
+        let orders = WitnessCertificate(own.clone()).writes(At::First, &seen).map_or(0, |orders| orders.len());
+        match WitnessServer(own).evaluate(At::First, &seen) {
             State::Refused(refusal) => (refusal.what, orders),
             state => (format!("{state:?}"), orders),
         }

@@ -6,13 +6,13 @@ use serde::Serialize;
 use crate::answers::load::net;
 use crate::answers::load::read::{Reader, Section};
 use crate::answers::written::File;
-use crate::answers::{Answers, FencingMethod, Layout, Reach};
+use crate::answers::{Answers, Connection, FencingMethod, Layout};
 
 /// The machine that runs corosync-qnetd.
 #[derive(Debug, Clone, Serialize)]
 pub struct Witness {
     /// How hapair logs in to the witness.
-    pub ssh: Reach,
+    pub ssh: Connection,
     /// The `SHA256:...` fingerprint of the witness's SSH host key.
     pub host_key: Option<String>,
     /// The address at which the nodes reach the witness.
@@ -24,11 +24,11 @@ impl Reader<'_> {
     pub(crate) fn witness(&mut self, file: &Section<'_>) -> Option<Witness> {
         file.entry("witness")?;
         let section = self.section(file, "witness");
-        let ssh = self.needed(&section, "ssh", net::reach).map(|got| got.value);
+        let ssh = self.read_required(&section, "ssh", net::reach).map(|got| got.value);
         let host_key = self.take(&section, "host_key", net::host_key);
         let address = match &ssh {
-            Some(Reach::Ssh { host, .. }) if !section.has("address") => Some(host.clone()),
-            Some(Reach::Local) => self.needed(&section, "address", net::host).map(|got| got.value),
+            Some(Connection::Ssh { host, .. }) if !section.has("address") => Some(host.clone()),
+            Some(Connection::Local) => self.read_required(&section, "address", net::host).map(|got| got.value),
             _ => self.take(&section, "address", net::host),
         };
         Some(Witness { ssh: ssh?, host_key, address: address? })
@@ -45,7 +45,7 @@ impl Witness {
 
 /// The message for a missing witness. This is the only conflict that one more answer resolves, so the wizard asks for
 /// the witness.
-pub(crate) const NEEDED: &str = "a watchdog without a shared disk needs `witness`: a node resets itself when it has lost quorum, and of two \
+pub(crate) const WITNESS_REQUIRED: &str = "a watchdog without a shared disk needs `witness`: a node resets itself when it has lost quorum, and of two \
                                  nodes both would; add a witness, or choose another method";
 
 /// Finds invalid combinations with `witness` or a watchdog. Returns the key path and message of each. `has_section`
@@ -66,10 +66,10 @@ pub(crate) fn conflicts(answers: &Answers, has_section: bool) -> Vec<(String, St
         );
     }
     if method.watchdog().is_some() && !has_section {
-        refuse(&watchdog, NEEDED.to_owned());
+        refuse(&watchdog, WITNESS_REQUIRED.to_owned());
     }
     let has_own_timeout = |level: &FencingMethod| matches!(level, FencingMethod::Agent { nodes, .. } if nodes.iter().flatten().any(|(name, _)| name == "pcmk_reboot_timeout"));
-    if method.watchdog().is_some() && method.single().iter().any(has_own_timeout) {
+    if method.watchdog().is_some() && method.individual_methods().iter().any(has_own_timeout) {
         let why = "the wait for the watchdog has to fit into the timeouts of the levels before it, so hapair sets them; delete \
                    `pcmk_reboot_timeout`";
         refuse(&watchdog, why.to_owned());
@@ -79,7 +79,7 @@ pub(crate) fn conflicts(answers: &Answers, has_section: bool) -> Vec<(String, St
         let addresses = [Some(node.address), node.second_address].into_iter().flatten().map(|it| it.to_string());
         let has_address = addresses.chain([node.name.clone()]).any(|it| it.eq_ignore_ascii_case(&witness.address));
         let has_login = match (&node.ssh, &witness.ssh) {
-            (Reach::Ssh { host: a, port: x, .. }, Reach::Ssh { host: b, port: y, .. }) => {
+            (Connection::Ssh { host: a, port: x, .. }, Connection::Ssh { host: b, port: y, .. }) => {
                 a.eq_ignore_ascii_case(b) && x == y
             }
             (own, other) => own == other,

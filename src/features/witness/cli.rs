@@ -29,17 +29,19 @@ pub enum WitnessCommand {
     Image(Image),
 }
 
-pub(crate) fn run(args: &OperationArgs, places: GlobalOptions, order: WitnessCommand) -> anyhow::Result<u8> {
-    let source = || needed(args.answers.clone(), &places, "witness");
+pub(crate) fn run(args: &OperationArgs, global_options: GlobalOptions, order: WitnessCommand) -> anyhow::Result<u8> {
+    let source = || needed(args.answers.clone(), &global_options, "witness");
     match order {
         WitnessCommand::Add(new) => {
             let source = source()?;
-            operate(&source, args, None, |how| command::add(&source, places, &new, how))
+            operate(&source, args, None, |how| command::add(&source, global_options, &new, how))
         }
         WitnessCommand::Remove => {
             let source = source()?;
-            operate(&source, args, None, |how| command::remove(&load(&source, places)?, how))
+            operate(&source, args, None, |how| command::remove(&load(&source, global_options)?, how))
         }
-        WitnessCommand::Image(image) => command::image::build(&image, &places, args.dry_run).map(|()| exit::DONE),
+        WitnessCommand::Image(image) => {
+            command::image::build(&image, &global_options, args.dry_run).map(|()| exit::DONE)
+        }
     }
 }

@@ -14,9 +14,9 @@ use crate::command::node;
 use crate::command::node::NodeOperation;
 use crate::command::operation::sequence::{Sequence, Turns};
 use crate::command::operation::{Operation, Options, Runner};
-use crate::command::{install, prove, say};
+use crate::command::{install, print_message, prove};
+use crate::diagnosis::status::{ClusterStatus, proof};
 use crate::exit::{self, WrongUsage};
-use crate::judge::status::{ClusterStatus, proof};
 use crate::node::{Cmd, host_key};
 use crate::pair::fencing::object;
 use crate::pair::fencing::sbd::SOFTDOG;
@@ -24,11 +24,11 @@ use crate::plan::action::Action;
 use crate::plan::action::watchdog_reset::WatchdogReset;
 use crate::run::config::Source;
 use crate::run::failure::{refused, unanswered, unreachable};
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::{GlobalOptions, Purpose, Setup};
 use crate::run::state;
 
-const BOTH: Needs = Needs::Both("the votes are changed only while both nodes are up");
+const BOTH: RequiredNodes = RequiredNodes::Both("the votes are changed only while both nodes are up");
 
 /// The machine that is to be the witness.
 #[derive(Debug, Clone, clap::Args)]
@@ -74,8 +74,9 @@ impl NewWitness {
 /// # Errors
 /// Exit code 2 if no witness is named, 3 if the answers don't allow one, 4 if the machine is unsuitable, 5 if it does
 /// not respond, 7 if the lock is held.
-pub fn add(source: &Source, places: GlobalOptions, new: &NewWitness, options: &Options<'_>) -> Result<u8> {
-    let mut setup = Setup::open_amended(source, places, Secrets::Resolve, Purpose::Follow, &|text| new.apply(text))?;
+pub fn add(source: &Source, global_options: GlobalOptions, new: &NewWitness, options: &Options<'_>) -> Result<u8> {
+    let mut setup =
+        Setup::open_amended(source, global_options, Secrets::Resolve, Purpose::Follow, &|text| new.apply(text))?;
     setup.text()?;
     setup.measure()?;
     let Witness { ssh, host_key, .. } = setup.answers.witness.as_ref().context("the answers have no witness")?;
@@ -85,7 +86,7 @@ pub fn add(source: &Source, places: GlobalOptions, new: &NewWitness, options: &O
         && setup.config()?.head().is_some_and(|head| head.document().settings().has_part("witness"));
     if let Some(target) = setup.target_of(ssh).filter(|_| !is_set_up) {
         state::make(&setup.state)?;
-        host_key::settle(&target, host_key.as_deref()).map_err(|lost| unreachable("the witness", &lost))?;
+        host_key::ensure_known(&target, host_key.as_deref()).map_err(|lost| unreachable("the witness", &lost))?;
     }
     let found = setup.answers.fencing.method.watchdog().map(|_| survey(&setup, options)).transpose()?;
     let is_switching = found.is_some_and(|found| !found.has_its_fencing);
@@ -112,9 +113,9 @@ pub fn add(source: &Source, places: GlobalOptions, new: &NewWitness, options: &O
     if code == exit::DONE && options.dry_run {
         let more =
             if is_switching { " Each node would be drained and restarted twice, for the new fencing." } else { "" };
-        say(&format!("Then Corosync would load a configuration with three votes, while the VMs run.{more}"));
+        print_message(&format!("Then Corosync would load a configuration with three votes, while the VMs run.{more}"));
     } else if code == exit::DONE {
-        say(match setup.answers.fencing.method.watchdog() {
+        print_message(match setup.answers.fencing.method.watchdog() {
             Some(_) => "The witness has a vote. While it runs, the pair survives a node that loses its power.",
             None => "The witness has a vote.",
         });
@@ -191,18 +192,18 @@ fn switching(setup: &Setup, is_switching: bool) -> Result<Setup> {
     Ok(next)
 }
 
-struct Found {
+struct FencingSurvey {
     /// Whether the cluster has exactly the fencing devices of the answers, and they are proved.
     has_its_fencing: bool,
     has_diskless_sbd: bool,
     is_proving: bool,
 }
 
-fn survey(setup: &Setup, options: &Options<'_>) -> Result<Found> {
+fn survey(setup: &Setup, options: &Options<'_>) -> Result<FencingSurvey> {
     let answers = &setup.answers;
     let looking = Options { dry_run: true, ..options.clone() };
-    let session = Runner::begin(setup, "witness", &looking)?.live(&Setup::connect_even_one, BOTH)?;
-    let status = ClusterStatus::look(answers, &session.pair);
+    let session = Runner::begin(setup, "witness", &looking)?.live(&Setup::connect_available, BOTH)?;
+    let status = ClusterStatus::query(answers, &session.pair);
     let Some((at, _)) = status.cluster() else {
         return Err(refused(None, "the cluster does not answer on either node".to_owned(), "hapair status").into());
     };
@@ -212,7 +213,7 @@ fn survey(setup: &Setup, options: &Options<'_>) -> Result<Found> {
     let is_proved = status.fencing.proved.iter().all(|it| it.state == proof::State::Proved);
     let is_proving = prove::is_begun(setup, &status);
     let mut sbds = status.nodes.iter().flatten().filter_map(|node| node.sbd.as_ref().ok());
-    Ok(Found {
+    Ok(FencingSurvey {
         has_its_fencing: wanted == loaded.collect() && is_proved && !is_proving,
         is_proving,
         has_diskless_sbd: sbds.any(|sbd| sbd.running && sbd.disks.is_empty()),
@@ -238,7 +239,7 @@ fn test_watchdogs(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let read = [WatchdogReset::read(device)];
     let tests = session.pair.read_both([&read, &read]).map_err(unanswered(&session.pair))?;
     let open = tests.map(|outputs| !WatchdogReset::is_done(device, &outputs[0].text()));
-    let turns = Turns::new(setup, &ClusterStatus::look(answers, &session.pair), "watchdog", open, [false; 2]);
+    let turns = Turns::new(setup, &ClusterStatus::query(answers, &session.pair), "watchdog", open, [false; 2]);
     drop((session, runner));
     turns.run(options, &|turn| {
         let at = turn.at;

@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use crate::answers::{Answers, FencingMethod};
-use crate::judge::status::CheckContext;
-use crate::judge::status::trouble::{Kind, Trouble};
+use crate::diagnosis::status::CheckContext;
+use crate::diagnosis::status::problem::{Kind, Problem};
 use crate::node::{At, Output};
 use crate::pair::cluster::NodeView;
 use crate::pair::quorum::{LAST_NODE, NO_VOTE, WITHOUT_WITNESS};
@@ -35,7 +35,7 @@ impl Connection {
     }
 
     /// The state's name, as in the JSON output.
-    pub fn word(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Connected => "connected",
             Self::Disconnected => "disconnected",
@@ -72,24 +72,24 @@ fn without_quorum(answers: &Answers) -> &'static str {
 }
 
 /// Whether the service `hapair-quorum` has left this file on a node.
-fn has_noted(seen: CheckContext<'_>, at: At, path: &str) -> bool {
+fn has_marker_file(seen: CheckContext<'_>, at: At, path: &str) -> bool {
     seen.node(at).is_some_and(|node| path.rsplit('/').next().is_some_and(|name| node.notes.contains_key(name)))
 }
 
 /// Whether watchdog fencing is suspended because a node can't reach the witness.
 pub(crate) fn is_suspended(seen: CheckContext<'_>) -> bool {
-    At::BOTH.into_iter().any(|at| has_noted(seen, at, WITHOUT_WITNESS))
+    At::BOTH.into_iter().any(|at| has_marker_file(seen, at, WITHOUT_WITNESS))
 }
 
 /// Whether a node keeps quorum without its peer and without the witness.
 fn is_independent(seen: CheckContext<'_>, at: At) -> bool {
-    has_noted(seen, at, WITHOUT_WITNESS) || has_noted(seen, at, LAST_NODE)
+    has_marker_file(seen, at, WITHOUT_WITNESS) || has_marker_file(seen, at, LAST_NODE)
 }
 
 pub(crate) fn status(seen: CheckContext<'_>) -> Option<WitnessStatus> {
     let (address, effect) = (seen.answers.witness.as_ref()?.address.clone(), without_quorum(seen.answers));
     let nodes = At::BOTH.map(|at| connection(seen, at));
-    let last = At::BOTH.into_iter().find(|at| has_noted(seen, *at, LAST_NODE));
+    let last = At::BOTH.into_iter().find(|at| has_marker_file(seen, *at, LAST_NODE));
     let loss = match (last, &seen.answers.fencing.method) {
         (Some(at), _) => format!("{} does not need the witness while its peer is down", seen.names[at]),
         _ if is_suspended(seen) => {
@@ -115,22 +115,22 @@ pub(crate) fn obstacle(seen: CheckContext<'_>, survivor: At) -> Option<String> {
     ))
 }
 
-pub(crate) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
+pub(crate) fn problems(seen: CheckContext<'_>) -> Vec<Problem> {
     let Some(witness) = &seen.answers.witness else { return Vec::new() };
     let (address, effect) = (&witness.address, without_quorum(seen.answers));
     // A node asks for the vote only once it has joined its peer.
     let is_together = seen.view.is_some_and(|view| view.nodes.iter().all(NodeView::is_ready));
-    let asking = At::BOTH.into_iter().filter(|at| is_together || !has_noted(seen, *at, NO_VOTE));
+    let asking = At::BOTH.into_iter().filter(|at| is_together || !has_marker_file(seen, *at, NO_VOTE));
     let with = |state: Connection| {
         asking.clone().filter(move |at| connection(seen, *at) == Some(state)).map(|at| seen.names[at])
     };
     let stopped = |name: &str| {
         let what = format!("corosync-qdevice does not run on {name}: if {} is lost, {name} {effect}", seen.peer(name));
-        let trouble =
-            Trouble::new(Kind::WitnessStopped, Some(name), what).look(name, "journalctl -b -u corosync-qdevice");
-        trouble.hapair("install", "none: it sets up what is missing")
+        let problem =
+            Problem::new(Kind::WitnessStopped, Some(name), what).diagnostic(name, "journalctl -b -u corosync-qdevice");
+        problem.hapair("install", "none: it sets up what is missing")
     };
-    let mut found: Vec<Trouble> = with(Connection::Stopped).map(stopped).collect();
+    let mut found: Vec<Problem> = with(Connection::Stopped).map(stopped).collect();
     let apart: Vec<&str> = with(Connection::Disconnected).collect();
     if let Some(first) = apart.first() {
         let only = with(Connection::Connected).next().map(|_| *first);
@@ -140,11 +140,11 @@ pub(crate) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
             format!("a node that is left alone without its vote {effect}")
         };
         let what = format!("the witness {address} does not answer {}: {risk}", apart.join(" and "));
-        let trouble = Trouble::new(Kind::WitnessLost, only, what)
-            .look(first, "corosync-qdevice-tool -s; journalctl -n 5 -u corosync-qdevice");
-        let trouble = trouble.safe("the witness", "switch it on, or repair the way to its TCP port 5403");
+        let problem = Problem::new(Kind::WitnessLost, only, what)
+            .diagnostic(first, "corosync-qdevice-tool -s; journalctl -n 5 -u corosync-qdevice");
+        let problem = problem.safe("the witness", "switch it on, or repair the way to its TCP port 5403");
         found.push(
-            trouble
+            problem
                 .hapair("install", "none: it sets up a witness that was installed anew, or another one in the answers"),
         );
     }

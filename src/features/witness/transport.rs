@@ -4,14 +4,14 @@
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::node::{Cmd, Connect, Line, Lost, Output, Transport};
+use crate::node::{Cmd, Connect, Line, Output, Transport, TransportError};
 
 /// The first word of a witness command. No node has a program with this name, so the command can't run on a node by
 /// mistake.
 pub const MARK: &str = "on-witness";
 /// The exit code if the witness can't be reached, as in ssh. The pair works without the witness, so this is a result,
 /// not an error.
-pub const UNREACHED: i32 = 255;
+pub const UNREACHABLE: i32 = 255;
 /// How long to wait before retrying an unreachable witness; each attempt may take the whole timeout.
 const PAUSE: Duration = Duration::from_secs(120);
 
@@ -32,8 +32,8 @@ impl Cmd {
 pub struct WithWitness {
     node: Arc<dyn Transport>,
     connect: Connect,
-    witness: OnceLock<Result<Arc<dyn Transport>, Lost>>,
-    lost: Mutex<Option<(Instant, Lost)>>,
+    witness: OnceLock<Result<Arc<dyn Transport>, TransportError>>,
+    lost: Mutex<Option<(Instant, TransportError)>>,
 }
 
 impl WithWitness {
@@ -54,16 +54,16 @@ impl WithWitness {
                 }
             }
         };
-        Output { code: UNREACHED, stdout: Vec::new(), stderr: format!("the witness {why}").into_bytes() }
+        Output { code: UNREACHABLE, stdout: Vec::new(), stderr: format!("the witness {why}").into_bytes() }
     }
 }
 
 impl Transport for WithWitness {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         if cmd.is_for_witness() { Ok(self.divert(cmd)) } else { self.node.exec(cmd) }
     }
 
-    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
         crate::node::batch::only_reads(reads)?;
         let (far, own): (Vec<Cmd>, Vec<Cmd>) = reads.iter().cloned().partition(Cmd::is_for_witness);
         let (own, far) = std::thread::scope(|scope| {
@@ -74,7 +74,7 @@ impl Transport for WithWitness {
         Ok(reads.iter().filter_map(|read| if read.is_for_witness() { far.next() } else { own.next() }).collect())
     }
 
-    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), Lost> {
+    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), TransportError> {
         self.node.follow(cmd, silence, line)
     }
 
@@ -98,11 +98,11 @@ mod tests {
     struct Named(&'static str);
 
     impl Transport for Named {
-        fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+        fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
             Ok(Output { stdout: format!("{} {}", self.0, cmd.shown()).into_bytes(), ..Output::default() })
         }
 
-        fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+        fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
             reads.iter().map(|read| self.exec(read)).collect()
         }
     }
@@ -116,7 +116,7 @@ mod tests {
         };
         assert_eq!(through(Box::new(|| Ok(Arc::new(Named("witness"))))), ["node a", "witness b", "node c"]);
         assert_eq!(
-            through(Box::new(|| Err(Lost::Unreachable("no route".to_owned())))),
+            through(Box::new(|| Err(TransportError::Unreachable("no route".to_owned())))),
             ["node a", "the witness cannot be reached: no route", "node c"]
         );
     }

@@ -15,7 +15,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 const TICK: Timespec = Timespec { tv_sec: 0, tv_nsec: 100_000_000 };
 
 /// How long a client may be silent before it is forgotten; IPMI 2.0 ends a session after a minute.
-const GONE: Duration = Duration::from_secs(70);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(70);
 
 /// Larger than any IPMI packet.
 const PACKET: usize = 2048;
@@ -31,7 +31,7 @@ impl Lan {
     /// Listens on `address` and `port`, and forwards to the same port at the address that [`behind`] returns. Fails if
     /// the port is in use.
     pub(super) fn open(address: &str, port: u16) -> Result<Lan> {
-        let inner = (behind(address)?, port);
+        let inner = (backend_address(address)?, port);
         let socket = UdpSocket::bind((address, port)).with_context(|| format!("open UDP port {port} of {address}"))?;
         socket.set_nonblocking(true).context("a BMC's port")?;
         let ended = Arc::new(AtomicBool::new(false));
@@ -57,7 +57,7 @@ impl Drop for Lan {
 ///
 /// # Errors
 /// When `address` isn't an IPv4 address.
-pub(super) fn behind(address: &str) -> Result<String> {
+pub(super) fn backend_address(address: &str) -> Result<String> {
     let outer: Ipv4Addr = address.parse().with_context(|| format!("{address} as a BMC's address"))?;
     let [_, second, third, fourth] = outer.octets();
     Ok(Ipv4Addr::new(127, second ^ 0x80, third, fourth).to_string())
@@ -74,7 +74,7 @@ fn serve(socket: &UdpSocket, inner: &(String, u16), ended: &AtomicBool) {
         if poll(&mut ready, Some(&TICK)).is_err() {
             continue;
         }
-        clients.retain(|_, (_, last)| last.elapsed() < GONE);
+        clients.retain(|_, (_, last)| last.elapsed() < CLIENT_TIMEOUT);
         for (who, (upstream, _)) in &clients {
             while let Ok(length) = upstream.recv(&mut packet) {
                 let _ = socket.send_to(&packet[..length], who);
@@ -111,17 +111,17 @@ fn cipher_suites(packet: &[u8]) -> Option<Vec<u8>> {
     const HEAD: [u8; 14] = [6, 0, 0xff, 7, 6, 0, 0, 0, 0, 0, 0, 0, 0, 0];
     const SUITE: [u8; 5] = [0xc0, 3, 0x01, 0x41, 0x81];
     /// Network function "application": request and response.
-    const ASK: u8 = 0x06 << 2;
-    const TELL: u8 = 0x07 << 2;
+    const NETFN_REQUEST: u8 = 0x06 << 2;
+    const NETFN_RESPONSE: u8 = 0x07 << 2;
     const COMMAND: u8 = 0x54;
     const DONE: u8 = 0;
     /// The response is for the first channel.
     const CHANNEL: u8 = 1;
     let message = packet.strip_prefix(&HEAD)?.get(2..)?;
-    let &[controller, ASK, _, asker, sequence, COMMAND, _, _, index, _] = message else { return None };
+    let &[controller, NETFN_REQUEST, _, asker, sequence, COMMAND, _, _, index, _] = message else { return None };
     // The client may ask for several lists; the only suite fits into the first one.
     let suites: &[u8] = if index % 64 == 0 { &SUITE } else { &[] };
-    let mut answer = vec![asker, TELL];
+    let mut answer = vec![asker, NETFN_RESPONSE];
     answer.push(checksum(&answer));
     let body = [&[controller, sequence, COMMAND, DONE, CHANNEL], suites].concat();
     answer.extend(&body);
@@ -141,9 +141,9 @@ mod tests {
 
     #[test]
     fn each_bmc_has_its_own_loopback_address() {
-        assert_eq!(behind("127.0.0.1").unwrap(), "127.128.0.1");
-        assert_eq!(behind("198.18.77.101").unwrap(), "127.146.77.101");
-        assert!(behind("bmc1").unwrap_err().to_string().contains("bmc1"));
+        assert_eq!(backend_address("127.0.0.1").unwrap(), "127.128.0.1");
+        assert_eq!(backend_address("198.18.77.101").unwrap(), "127.146.77.101");
+        assert!(backend_address("bmc1").unwrap_err().to_string().contains("bmc1"));
     }
 
     #[test]

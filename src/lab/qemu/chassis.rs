@@ -12,7 +12,7 @@ use super::super::bmc;
 use super::super::command::last_lines;
 use super::super::machines::Link;
 use super::clock::Clock;
-use super::hardware::{Hardware, card};
+use super::hardware::{Hardware, interface_name};
 use super::monitor::Monitor;
 use super::process::Process;
 
@@ -65,7 +65,7 @@ impl Chassis {
         let mut state = self.state();
         state.links[position(link)] = up;
         let Some(process) = state.running() else { return Ok(()) };
-        self.monitor(process).and_then(|mut monitor| monitor.set_link(card(link), up)).with_context(|| {
+        self.monitor(process).and_then(|mut monitor| monitor.set_link(interface_name(link), up)).with_context(|| {
             let doing = if up { "plug a cable into" } else { "pull the cable out of" };
             format!("{doing} {}'s network card", self.hardware.name)
         })
@@ -81,7 +81,7 @@ impl Chassis {
         loop {
             match Monitor::connect(&self.hardware.monitor()) {
                 Ok(monitor) => return Ok(monitor),
-                Err(_) if !process.is_running() => return Err(Process::complaint(&self.log)),
+                Err(_) if !process.is_running() => return Err(Process::startup_error(&self.log)),
                 Err(error) if Instant::now() > limit => return Err(error),
                 Err(_) => thread::sleep(Duration::from_millis(50)),
             }
@@ -93,7 +93,7 @@ impl Chassis {
         let process = Process::start(&self.program, &self.arguments, &environment, &self.log)?;
         let mut monitor = self.monitor(&process)?;
         for link in [Link::Cluster, Link::Second] {
-            monitor.set_link(card(link), links[position(link)])?;
+            monitor.set_link(interface_name(link), links[position(link)])?;
         }
         Ok(process)
     }

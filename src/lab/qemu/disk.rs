@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail};
 use super::super::machines::MachineSpec;
 use super::super::rootfs::{self, Hook};
 use super::super::{cache, command, repository};
-use super::emulator::found;
+use super::emulator::find_program;
 
 /// The packages that a machine needs to boot from its disk, in addition to [`rootfs::SERVER`].
 const MACHINE: &[&str] = &["grub-pc", "initramfs-tools", "linux-image-amd64", "zstd"];
@@ -67,7 +67,7 @@ pub(super) fn base(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Base> {
     packages.extend(spec.preinstalled.iter().map(String::as_str));
     let mut hooks = HOOKS.to_vec();
     if !spec.preinstalled.is_empty() {
-        hooks.push(rootfs::HELD);
+        hooks.push(rootfs::MASK_CLUSTER_DAEMONS);
     }
     let tar = rootfs::tar(&spec.cache, &spec.release, &packages, &hooks, say)?;
     let offered: Vec<&str> = spec.offered.iter().map(String::as_str).collect();
@@ -175,7 +175,7 @@ pub(super) fn run_with_system_path(doing: &str, words: &[&str]) -> Result<String
     let path = std::env::var("PATH").unwrap_or_default();
     let setting = format!("PATH={path}:/usr/sbin:/sbin");
     let name = words.first().copied().unwrap_or_default();
-    if found(name).is_none() {
+    if find_program(name).is_none() {
         bail!("{doing}: the program {name} isn't installed");
     }
     let all: Vec<&str> = std::iter::once(setting.as_str()).chain(words.iter().copied()).collect();
@@ -197,7 +197,7 @@ mod tests {
             Partition { active: false, kind: SWAP, start_mib: 21, size_mib: 5 },
         ];
         file.write_all_at(&table(&partitions).unwrap(), CODE as u64).unwrap();
-        if found("sfdisk").is_none() {
+        if find_program("sfdisk").is_none() {
             return;
         }
         let dump = run_with_system_path("read a table", &["sfdisk", "-d", &disk.to_string_lossy()]).unwrap();

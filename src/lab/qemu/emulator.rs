@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 
 use super::super::{bmc, command};
-use super::probe::{self, Sight};
+use super::probe::{self, ProbeResult};
 
 /// Programs that the engine starts on the host, each with the Debian package that has it.
 pub const TOOLS: &[(&str, &str)] = &[
@@ -39,7 +39,7 @@ pub fn missing(qemu: Option<&Path>) -> Option<String> {
     let others: &[(&str, &str)] = if rustix::process::geteuid().is_root() { &[] } else { TOOLS_WITHOUT_ROOT };
     let asked = |program: &str| qemu.is_some() && program == PROGRAM;
     let absent: Vec<&(&str, &str)> =
-        TOOLS.iter().chain(others).filter(|(program, _)| !asked(program) && found(program).is_none()).collect();
+        TOOLS.iter().chain(others).filter(|(program, _)| !asked(program) && find_program(program).is_none()).collect();
     if absent.is_empty() {
         return None;
     }
@@ -55,7 +55,7 @@ pub fn missing(qemu: Option<&Path>) -> Option<String> {
 }
 
 /// Where a program is: in PATH, or in the system's own folders, which not every user has in PATH.
-pub(super) fn found(program: &str) -> Option<PathBuf> {
+pub(super) fn find_program(program: &str) -> Option<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_default();
     env::split_paths(&path)
         .chain(["/usr/sbin", "/usr/bin", "/sbin", "/bin"].map(PathBuf::from))
@@ -65,7 +65,7 @@ pub(super) fn found(program: &str) -> Option<PathBuf> {
 
 /// Whether a machine really runs with KVM here: `/dev/kvm` may exist but refuse access, or fail at the first instruction.
 pub fn kvm_works(qemu: &Path) -> bool {
-    Path::new("/dev/kvm").exists() && probe::look(qemu, "kvm", "host").is_ok()
+    Path::new("/dev/kvm").exists() && probe::run_probe(qemu, "kvm", "host").is_ok()
 }
 
 /// Whether the emulator has the bug that hides a guest's control register reads from a nested hypervisor.
@@ -96,12 +96,11 @@ pub struct Emulator {
 impl Emulator {
     /// Probes the emulator by starting it twice, for a fifth of a second each. If the emulator is missing, the error
     /// says what to install.
-    pub fn look(qemu: Option<&Path>) -> Result<Emulator> {
+    pub fn detect(qemu: Option<&Path>) -> Result<Emulator> {
         let program = match qemu {
             Some(path) => path.to_owned(),
-            None => {
-                found(PROGRAM).with_context(|| format!("{PROGRAM} isn't installed: apt-get install qemu-system-x86"))?
-            }
+            None => find_program(PROGRAM)
+                .with_context(|| format!("{PROGRAM} isn't installed: apt-get install qemu-system-x86"))?,
         };
         let about = command::run("ask QEMU for its version", &program.to_string_lossy(), &["--version"])?;
         let Some(version) = about.split_whitespace().nth(3).filter(|_| about.starts_with("QEMU emulator version"))
@@ -124,7 +123,7 @@ impl Emulator {
     }
 
     /// The reason to give when the machines are not known to support guests that need hardware virtualization.
-    pub(super) fn no_guests(&self) -> String {
+    pub(super) fn no_nesting_reason(&self) -> String {
         if self.kvm {
             "KVM doesn't let the machines run their own VMs (kvm_intel or kvm_amd without nested=1)".to_owned()
         } else {
@@ -133,7 +132,7 @@ impl Emulator {
     }
 
     /// How long a boot may take.
-    pub(super) fn patience(&self) -> Duration {
+    pub(super) fn boot_timeout(&self) -> Duration {
         Duration::from_secs(if self.kvm { 240 } else { 1500 })
     }
 }
@@ -152,16 +151,16 @@ pub(super) const EMULATED: &str =
     "max,la57=off,xsave=off,avx=off,avx2=off,f16c=off,fma=off,vaes=off,vpclmulqdq=off,pku=off";
 
 fn emulated(program: &Path) -> Result<Bug> {
-    match probe::look(program, "tcg", EMULATED).context("QEMU can't even emulate a small machine here")? {
-        Sight::Guests => Ok(Bug::Absent),
-        Sight::BrokenGuests => Ok(Bug::Present),
-        Sight::NoSvm => Ok(Bug::Unknown),
+    match probe::run_probe(program, "tcg", EMULATED).context("QEMU can't even emulate a small machine here")? {
+        ProbeResult::Guests => Ok(Bug::Absent),
+        ProbeResult::BrokenGuests => Ok(Bug::Present),
+        ProbeResult::NoSvm => Ok(Bug::Unknown),
     }
 }
 
 /// Whether KVM lets machines run their own VMs.
 fn under_kvm(program: &Path) -> Bug {
-    if probe::look(program, "kvm", "host").ok() == Some(Sight::Guests) {
+    if probe::run_probe(program, "kvm", "host").ok() == Some(ProbeResult::Guests) {
         return Bug::Absent;
     }
     // The probe only knows AMD's virtualization.
@@ -175,8 +174,8 @@ mod tests {
 
     #[test]
     fn a_message_about_missing_programs_says_how_to_install_them() {
-        assert!(found("sh").is_some());
-        assert!(found("no-such-program").is_none());
+        assert!(find_program("sh").is_some());
+        assert!(find_program("no-such-program").is_none());
         if let Some(text) = missing(None) {
             assert!(text.contains("apt-get install"), "{text}");
         }
@@ -184,7 +183,7 @@ mod tests {
 
     #[test]
     fn what_is_not_qemu_is_refused() {
-        let error = Emulator::look(Some(Path::new("/bin/echo"))).unwrap_err().to_string();
+        let error = Emulator::detect(Some(Path::new("/bin/echo"))).unwrap_err().to_string();
         assert!(error.contains("doesn't look like QEMU"), "{error}");
     }
 }

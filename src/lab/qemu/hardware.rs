@@ -105,8 +105,8 @@ impl Hardware {
             path(&self.far_end())
         );
         for (id, card, ends, slot, middle) in [
-            (cable(Link::Cluster), card(Link::Cluster), self.wire(0), 4, 1),
-            (cable(Link::Second), card(Link::Second), self.wire(1), 6, 2),
+            (cable(Link::Cluster), interface_name(Link::Cluster), self.wire(0), 4, 1),
+            (cable(Link::Second), interface_name(Link::Second), self.wire(1), 6, 2),
             ("bmcs", "card-bmcs", far_end, 9, 3),
         ] {
             add("-netdev", format!("dgram,id={id},{ends}"));
@@ -134,7 +134,7 @@ impl Hardware {
 pub(super) const REPOSITORY: &str = "10.0.2.100";
 
 /// Name of the network interface at the end of a link, as [`super::monitor::Monitor::set_link`] expects it.
-pub(super) fn card(link: Link) -> &'static str {
+pub(super) fn interface_name(link: Link) -> &'static str {
     match link {
         Link::Cluster => "card-cluster",
         Link::Second => "card-second",

@@ -44,11 +44,11 @@ pub(super) fn write(
         files.push(("watchdog-module", "/etc/modules-load.d/watchdog.conf", "i6300esb\n".to_owned()));
         files.push(("watchdog-options", "/etc/modprobe.d/watchdog.conf", options));
     }
-    let mut orders = order(&host_key, "/etc/ssh/ssh_host_ed25519_key", 0o600);
+    let mut orders = debugfs_commands(&host_key, "/etc/ssh/ssh_host_ed25519_key", 0o600);
     for (file, target, text) in files {
         let path = folder.join(file);
         fs::write(&path, text).with_context(|| format!("write {}", path.display()))?;
-        orders += &order(&path, target, if target.starts_with("/root/") { 0o600 } else { 0o644 });
+        orders += &debugfs_commands(&path, target, if target.starts_with("/root/") { 0o600 } else { 0o644 });
     }
     let script = folder.join("orders");
     fs::write(&script, orders).with_context(|| format!("write {}", script.display()))?;
@@ -85,7 +85,7 @@ fn debugfs(script: &Path, image: &str) -> Result<()> {
 }
 
 /// The debugfs commands that write one file, which belongs to root.
-fn order(source: &Path, target: &str, mode: u32) -> String {
+fn debugfs_commands(source: &Path, target: &str, mode: u32) -> String {
     format!(
         "write \"{}\" {target}\nsif {target} mode 0100{mode:o}\nsif {target} uid 0\nsif {target} gid 0\n",
         source.display()
@@ -158,7 +158,7 @@ mod tests {
 
     #[test]
     fn a_command_names_source_target_and_mode() {
-        let text = order(Path::new("/a b/c"), "/etc/c", 0o600);
+        let text = debugfs_commands(Path::new("/a b/c"), "/etc/c", 0o600);
         assert!(text.starts_with("write \"/a b/c\" /etc/c\nsif /etc/c mode 0100600\n"), "{text}");
     }
 }

@@ -36,7 +36,7 @@ const BMCS: [Ipv4Addr; 2] = [Ipv4Addr::new(198, 18, 77, 101), Ipv4Addr::new(198,
 /// How long to wait for further replies from a BMC. Longer than any pause within an IPMI session (60 s).
 const IDLE: Duration = Duration::from_secs(90);
 /// How often a thread checks whether the lab has been dropped.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest Ethernet frame.
 const FRAME: usize = 1514;
 
@@ -44,27 +44,27 @@ type Mac = [u8; 6];
 
 /// The host's end of one machine's link. Stops serving on drop.
 #[derive(Debug)]
-pub(super) struct FarEnd {
+pub(super) struct HostEndpoint {
     ends: Arc<AtomicBool>,
 }
 
-impl FarEnd {
+impl HostEndpoint {
     /// Listens on the socket `here` for the machine whose network interface is at the socket `there`, and forwards the
     /// machine's packets for the BMCs to these UDP ports on 127.0.0.1.
-    pub(super) fn start(here: &Path, there: &Path, ports: [u16; 2]) -> Result<FarEnd> {
+    pub(super) fn start(here: &Path, there: &Path, ports: [u16; 2]) -> Result<HostEndpoint> {
         let socket = UnixDatagram::bind(here).with_context(|| format!("listen at {}", here.display()))?;
-        socket.set_read_timeout(Some(LOOK)).context("set a time limit for frames")?;
+        socket.set_read_timeout(Some(POLL_INTERVAL)).context("set a time limit for frames")?;
         let ends = Arc::new(AtomicBool::new(false));
         let cable = Cable { socket, there: there.to_owned(), ends: Arc::clone(&ends) };
         thread::Builder::new()
             .name("management".to_owned())
             .spawn(move || Arc::new(cable).serve(ports))
             .context("start the management network's thread")?;
-        Ok(FarEnd { ends })
+        Ok(HostEndpoint { ends })
     }
 }
 
-impl Drop for FarEnd {
+impl Drop for HostEndpoint {
     fn drop(&mut self) {
         self.ends.store(true, Ordering::Relaxed);
     }
@@ -80,19 +80,19 @@ impl Cable {
     fn serve(self: Arc<Self>, ports: [u16; 2]) {
         // One socket for each port of the machine, since each program there uses its own port: otherwise answers would
         // go to the wrong program.
-        let mut ways: HashMap<Ends, Weak<UdpSocket>> = HashMap::new();
+        let mut ways: HashMap<Endpoints, Weak<UdpSocket>> = HashMap::new();
         let mut room = [0; FRAME];
         while !self.ended() {
             // An error means that nothing has arrived.
             let Ok(length) = retry(|| self.socket.recv(&mut room)) else { continue };
             let frame = &room[..length];
-            if let Some(answer) = who_has(frame) {
+            if let Some(answer) = arp_reply(frame) {
                 self.send(&answer);
             } else if let Some((ends, words)) = datagram(frame) {
                 let way = match ways.get(&ends).and_then(Weak::upgrade) {
                     Some(way) => way,
                     None => {
-                        let Ok(way) = self.way(ends, ports[ends.bmc]) else { continue };
+                        let Ok(way) = self.connect_to_bmc(ends, ports[ends.bmc]) else { continue };
                         ways.retain(|_, way| way.strong_count() > 0);
                         ways.insert(ends, Arc::downgrade(&way));
                         way
@@ -105,10 +105,10 @@ impl Cable {
     }
 
     /// Opens a connection to a BMC; its answers go back to where the request came from.
-    fn way(self: &Arc<Self>, ends: Ends, port: u16) -> io::Result<Arc<UdpSocket>> {
+    fn connect_to_bmc(self: &Arc<Self>, ends: Endpoints, port: u16) -> io::Result<Arc<UdpSocket>> {
         let way = Arc::new(UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?);
         way.connect((Ipv4Addr::LOCALHOST, port))?;
-        way.set_read_timeout(Some(LOOK))?;
+        way.set_read_timeout(Some(POLL_INTERVAL))?;
         let (cable, answers) = (Arc::clone(self), Arc::clone(&way));
         thread::Builder::new().name("ipmi".to_owned()).spawn(move || {
             let mut room = [0; FRAME - HEADERS];
@@ -146,7 +146,7 @@ fn retry<T>(mut call: impl FnMut() -> io::Result<T>) -> io::Result<T> {
 
 /// The two ends of a datagram: a program in the machine, and a BMC (0 or 1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-struct Ends {
+struct Endpoints {
     mac: Mac,
     address: [u8; 4],
     port: u16,
@@ -164,45 +164,49 @@ fn mac(bmc: usize) -> Mac {
     [0x52, 0x54, 0, 0x77, 4, u8::from(bmc == 1) + 1]
 }
 
-fn which(address: &[u8]) -> Option<usize> {
+fn bmc_index(address: &[u8]) -> Option<usize> {
     BMCS.iter().position(|bmc| bmc.octets() == address)
 }
 
 /// The answer to an ARP request for a BMC's address (RFC 826).
-fn who_has(frame: &[u8]) -> Option<Vec<u8>> {
+fn arp_reply(frame: &[u8]) -> Option<Vec<u8>> {
     // Ethernet, IPv4, lengths 6 and 4, request.
     let request = [0, 1, 8, 0, 6, 4, 0, 1];
     if frame.get(12..14)? != ARP || frame.get(14..22)? != request {
         return None;
     }
     let (asker, target) = (frame.get(22..32)?, frame.get(38..42)?);
-    let own = mac(which(target)?);
+    let own = mac(bmc_index(target)?);
     let parts: [&[u8]; 8] = [&asker[..6], &own, &ARP, &[0, 1, 8, 0, 6, 4, 0, 2], &own, target, asker, &[0; 18]];
     Some(parts.concat())
 }
 
 /// Parses a frame as a datagram for a BMC's IPMI port, and returns the endpoints and the payload.
-fn datagram(frame: &[u8]) -> Option<(Ends, &[u8])> {
+fn datagram(frame: &[u8]) -> Option<(Endpoints, &[u8])> {
     let packet = frame.get(14..).filter(|_| frame[12..14] == IPV4)?;
     let header = usize::from(packet.first().filter(|first| *first >> 4 == 4)? & 15) * 4;
     // IPMI datagrams are never fragmented.
     if header < 20 || *packet.get(9)? != UDP || u16::from_be_bytes([packet[6], packet[7]]) & 0x3fff != 0 {
         return None;
     }
-    let bmc = which(packet.get(16..20)?)?;
+    let bmc = bmc_index(packet.get(16..20)?)?;
     let udp = packet.get(header..)?;
     let number = |at: usize| Some(u16::from_be_bytes([*udp.get(at)?, *udp.get(at + 1)?]));
     if number(2)? != bmc::PORT {
         return None;
     }
-    let ends =
-        Ends { mac: frame[6..12].try_into().ok()?, address: packet[12..16].try_into().ok()?, port: number(0)?, bmc };
+    let ends = Endpoints {
+        mac: frame[6..12].try_into().ok()?,
+        address: packet[12..16].try_into().ok()?,
+        port: number(0)?,
+        bmc,
+    };
     // Short frames are padded.
     Some((ends, udp.get(8..usize::from(number(4)?))?))
 }
 
 /// A BMC's answer, as a frame.
-fn answer(ends: Ends, words: &[u8]) -> Vec<u8> {
+fn answer(ends: Endpoints, words: &[u8]) -> Vec<u8> {
     // The length always fits, since the payload is no longer than a frame.
     let length = |more: usize| u16::try_from(words.len() + more).unwrap_or(u16::MAX).to_be_bytes();
     // Not fragmented, and at most 64 hops.
@@ -274,7 +278,7 @@ mod tests {
         let card = UnixDatagram::bind(&there).unwrap();
         // Only a hang takes this long.
         card.set_read_timeout(Some(Duration::from_secs(300))).unwrap();
-        let end = FarEnd::start(&here, &there, ports).unwrap();
+        let end = HostEndpoint::start(&here, &there, ports).unwrap();
         let send = |frame: &[u8]| retry(|| card.send_to(frame, &here)).unwrap();
         let mut room = [0; FRAME];
         let mut heard = || {

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 
 /// Longer than QEMU ever takes to answer while it saves or emulates something.
-const PATIENCE: Duration = Duration::from_secs(30);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An open channel to one machine's QEMU.
 #[derive(Debug)]
@@ -24,13 +24,13 @@ impl Monitor {
     /// When nothing listens there (yet), or it isn't QEMU.
     pub(super) fn connect(socket: &Path) -> Result<Monitor> {
         let stream = UnixStream::connect(socket).with_context(|| format!("connect to QEMU at {}", socket.display()))?;
-        stream.set_read_timeout(Some(PATIENCE)).context("set a time limit for QEMU's answers")?;
+        stream.set_read_timeout(Some(REPLY_TIMEOUT)).context("set a time limit for QEMU's answers")?;
         let mut monitor = Monitor { reader: BufReader::new(stream) };
         let greeting = monitor.message()?;
         if greeting.get("QMP").is_none() {
             bail!("QEMU's monitor sent an unknown greeting: {greeting}");
         }
-        monitor.order("qmp_capabilities", &json!({}))?;
+        monitor.execute("qmp_capabilities", &json!({}))?;
         Ok(monitor)
     }
 
@@ -39,10 +39,10 @@ impl Monitor {
     /// # Errors
     /// When QEMU refuses or is gone.
     pub(super) fn set_link(&mut self, card: &str, up: bool) -> Result<()> {
-        self.order("set_link", &json!({ "name": card, "up": up })).map(drop)
+        self.execute("set_link", &json!({ "name": card, "up": up })).map(drop)
     }
 
-    fn order(&mut self, name: &str, arguments: &Value) -> Result<Value> {
+    fn execute(&mut self, name: &str, arguments: &Value) -> Result<Value> {
         let line = format!("{}\n", json!({ "execute": name, "arguments": arguments }));
         self.reader.get_mut().write_all(line.as_bytes()).with_context(|| format!("send the command {name} to QEMU"))?;
         loop {

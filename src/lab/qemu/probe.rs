@@ -12,7 +12,7 @@ use super::super::command::last_lines;
 
 /// The result that the boot sector reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Sight {
+pub(super) enum ProbeResult {
     /// A nested virtual machine behaves correctly.
     Guests,
     /// A nested virtual machine reads control registers without its hypervisor noticing.
@@ -25,7 +25,7 @@ pub(super) enum Sight {
 ///
 /// # Errors
 /// When the machine didn't start, or the boot sector didn't finish; includes what QEMU printed.
-pub(super) fn look(qemu: &Path, acceleration: &str, processor: &str) -> Result<Sight> {
+pub(super) fn run_probe(qemu: &Path, acceleration: &str, processor: &str) -> Result<ProbeResult> {
     let disk = tempfile::Builder::new().prefix("hapair-probe").tempfile().context("create the probe's disk")?;
     std::fs::write(&disk, SECTOR).context("write the probe's disk")?;
     let drive = format!("file={},format=raw,if=ide,snapshot=on", disk.path().display().to_string().replace(',', ",,"));
@@ -53,15 +53,15 @@ pub(super) fn look(qemu: &Path, acceleration: &str, processor: &str) -> Result<S
     .unchecked()
     .start()
     .with_context(|| format!("start {} (is it installed?)", qemu.display()))?;
-    let Some(output) = handle.wait_timeout(PATIENCE).context("wait for the probe")? else {
+    let Some(output) = handle.wait_timeout(PROBE_TIMEOUT).context("wait for the probe")? else {
         handle.kill().context("end the probe")?;
-        bail!("the probe machine ({acceleration}) did not finish within {} s", PATIENCE.as_secs());
+        bail!("the probe machine ({acceleration}) did not finish within {} s", PROBE_TIMEOUT.as_secs());
     };
     // QEMU's isa-debug-exit device turns the value that it receives into the exit code `2 * value + 1`.
     match output.status.code() {
-        Some(0x25) => Ok(Sight::Guests),
-        Some(0x21..=0x3f | 0x61) => Ok(Sight::BrokenGuests),
-        Some(0x41) => Ok(Sight::NoSvm),
+        Some(0x25) => Ok(ProbeResult::Guests),
+        Some(0x21..=0x3f | 0x61) => Ok(ProbeResult::BrokenGuests),
+        Some(0x41) => Ok(ProbeResult::NoSvm),
         _ => bail!(
             "the probe machine ({acceleration}) didn't run ({}):\n{}",
             output.status,
@@ -72,7 +72,7 @@ pub(super) fn look(qemu: &Path, acceleration: &str, processor: &str) -> Result<S
 
 /// The probe takes a fifth of a second, and ten times that on a busy host. A KVM that only single-steps through a
 /// machine's code, as in some clouds, takes minutes and is unusable for the lab.
-const PATIENCE: Duration = Duration::from_secs(10);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// `probe.s`, assembled: a disk of one sector. `tests/tools` starts it too.
 const SECTOR: &[u8] = include_bytes!("probe.bin");
@@ -96,7 +96,7 @@ mod tests {
 
     #[test]
     fn a_missing_emulator_is_an_error() {
-        let error = look(&PathBuf::from("/no/such/qemu"), "tcg", "max").unwrap_err().to_string();
+        let error = run_probe(&PathBuf::from("/no/such/qemu"), "tcg", "max").unwrap_err().to_string();
         assert!(error.contains("/no/such/qemu"), "{error}");
     }
 }

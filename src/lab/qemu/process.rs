@@ -78,7 +78,7 @@ impl Process {
     }
 
     /// The error for a QEMU that exited right after starting, with the last lines of its output.
-    pub(super) fn complaint(log: &Path) -> anyhow::Error {
+    pub(super) fn startup_error(log: &Path) -> anyhow::Error {
         let said = fs::read_to_string(log).unwrap_or_default();
         anyhow!("QEMU ended right after its start; its last lines:\n{}", last_lines(&said, 8))
     }
@@ -118,6 +118,6 @@ mod tests {
         while process.is_running() {
             thread::sleep(Duration::from_millis(10));
         }
-        assert!(Process::complaint(&log).to_string().contains("/no/such/file"));
+        assert!(Process::startup_error(&log).to_string().contains("/no/such/file"));
     }
 }

@@ -45,7 +45,7 @@ pub(super) struct Base {
 pub(super) fn base(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Base> {
     let mut include = rootfs::SERVER.to_vec();
     include.extend(spec.preinstalled.iter().map(String::as_str));
-    let hooks: &[rootfs::Hook] = if spec.preinstalled.is_empty() { &[] } else { &[rootfs::HELD] };
+    let hooks: &[rootfs::Hook] = if spec.preinstalled.is_empty() { &[] } else { &[rootfs::MASK_CLUSTER_DAEMONS] };
     let rootfs = rootfs::tar(&spec.cache, &spec.release, &include, hooks, say)?;
     let offered: Vec<&str> = spec.offered.iter().map(String::as_str).collect();
     let packages = repository::folder(&spec.cache, &rootfs, &offered, say)?;

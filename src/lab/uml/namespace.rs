@@ -31,7 +31,7 @@ const START: &str = r#"export HAPAIR_NAMESPACE="nsenter --target $$ $0"; exec se
 /// The shell script that is process 1 inside the namespace. Process 1 only receives signals that it handles, so hapair
 /// itself must not be process 1. The shell also reaps hapair's orphans. When hapair exits, the shell exits too, which
 /// ends everything in the namespace.
-const FIRST: &str = r#""$0" "$@"; exit $?"#;
+const INIT_SCRIPT: &str = r#""$0" "$@"; exit $?"#;
 
 /// Whether this process already runs inside the namespace.
 pub fn inside() -> bool {
@@ -39,7 +39,7 @@ pub fn inside() -> bool {
 }
 
 /// The words to put before a command to run it inside the namespace from another terminal; `None` outside.
-pub fn entrance() -> Option<String> {
+pub fn enter_command() -> Option<String> {
     env::var(MARK).ok()
 }
 
@@ -62,7 +62,7 @@ pub fn enter_namespace(arguments: &[OsString], variables: &[(&str, &OsStr)]) -> 
     };
     let flags: Vec<&str> = [user, &["--net", "--pid", "--fork", "--kill-child", "--mount-proc"]].concat();
     allowed(&flags)?;
-    let words = ["-c", START, door].into_iter().chain(flags).chain(["sh", "-c", FIRST]).map(OsString::from);
+    let words = ["-c", START, door].into_iter().chain(flags).chain(["sh", "-c", INIT_SCRIPT]).map(OsString::from);
     let words: Vec<OsString> = words.chain([myself.into_os_string()]).chain(arguments.iter().cloned()).collect();
     let mut inner = duct::cmd("sh", words).env("PATH", super::tools::path()).unchecked();
     for (name, value) in variables {

@@ -144,7 +144,7 @@ pub(super) fn set(bridge: Bridge, machines: &[Machine], up: bool) -> Result<()> 
 }
 
 /// Forgets the MAC address of a machine that is off, so that a login to it fails within seconds and not at its timeout.
-pub(super) fn forget(address: &str) -> Result<()> {
+pub(super) fn flush_neighbour(address: &str) -> Result<()> {
     ip("forget a machine's MAC address", &format!("neighbour flush to {address}\n"))
 }
 

@@ -52,7 +52,7 @@ impl LabWitness for Witness {
     fn set_power(&self, on: bool) -> Result<()> {
         if !on {
             self.chassis.power_off()?;
-            return network::forget(&self.login.host);
+            return network::flush_neighbour(&self.login.host);
         }
         if !self.has_disk()? {
             disks::copy(&self.source, path_of(&self.disk))?;

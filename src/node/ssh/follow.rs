@@ -7,7 +7,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::time::timeout;
 
 use super::super::wrap::Wrapped;
-use super::super::{Line, Lost};
+use super::super::{Line, TransportError};
 use super::reason;
 
 /// See [`super::super::Transport::follow`]. Once we stop reading, the command on the node ends when it prints its next line.
@@ -16,19 +16,21 @@ pub(super) async fn run(
     wrapped: &Wrapped,
     silence: Duration,
     line: &mut Line<'_>,
-) -> Result<(), Lost> {
+) -> Result<(), TransportError> {
     let mut command = session.raw_command(wrapped.line());
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let silent = || Lost::Dropped(format!("nothing arrived for {} s", silence.as_secs()));
-    let dropped = |error: openssh::Error| Lost::Dropped(reason(&error));
+    let silent = || TransportError::Dropped(format!("nothing arrived for {} s", silence.as_secs()));
+    let dropped = |error: openssh::Error| TransportError::Dropped(reason(&error));
     let mut child = timeout(silence, command.spawn()).await.map_err(|_| silent())?.map_err(dropped)?;
-    let Some(mut out) = child.stdout().take() else { return Err(Lost::Dropped("ssh provided no pipe".to_owned())) };
+    let Some(mut out) = child.stdout().take() else {
+        return Err(TransportError::Dropped("ssh provided no pipe".to_owned()));
+    };
     let mut lines = Lines::new(wrapped);
     let mut buffer = vec![0; 16 * 1024];
     loop {
         let read = timeout(silence, out.read(&mut buffer)).await.map_err(|_| silent())?;
         match read {
-            Ok(0) | Err(_) => return Err(Lost::Dropped("the connection was closed".to_owned())),
+            Ok(0) | Err(_) => return Err(TransportError::Dropped("the connection was closed".to_owned())),
             Ok(count) if !lines.push(&buffer[..count], line) => return Ok(()),
             Ok(_) => {}
         }

@@ -7,12 +7,12 @@ use super::{FailureView, NodeView, ResourceView, is_true};
 pub(super) fn node(node: Node<'_, '_>) -> NodeView {
     NodeView {
         name: text(node, "name"),
-        online: truth(node, "online"),
-        unclean: truth(node, "unclean"),
-        pending: truth(node, "pending"),
-        standby: truth(node, "standby") || truth(node, "standby_onfail"),
-        maintenance: truth(node, "maintenance"),
-        shutdown: truth(node, "shutdown"),
+        online: bool_attribute(node, "online"),
+        unclean: bool_attribute(node, "unclean"),
+        pending: bool_attribute(node, "pending"),
+        standby: bool_attribute(node, "standby") || bool_attribute(node, "standby_onfail"),
+        maintenance: bool_attribute(node, "maintenance"),
+        shutdown: bool_attribute(node, "shutdown"),
     }
 }
 
@@ -21,13 +21,13 @@ pub(super) fn resource(node: Node<'_, '_>) -> ResourceView {
     ResourceView {
         id: text(node, "id"),
         clone: clone.map(|clone| text(clone, "id")),
-        promotable: clone.is_some_and(|clone| truth(clone, "multi_state")),
+        promotable: clone.is_some_and(|clone| bool_attribute(clone, "multi_state")),
         agent: text(node, "resource_agent"),
-        role: modern(&text(node, "role")),
-        target: node.attribute("target_role").map(modern),
-        failed: truth(node, "failed") && !truth(node, "failure_ignored"),
-        blocked: truth(node, "blocked"),
-        managed: truth(node, "managed"),
+        role: normalize_role(&text(node, "role")),
+        target: node.attribute("target_role").map(normalize_role),
+        failed: bool_attribute(node, "failed") && !bool_attribute(node, "failure_ignored"),
+        blocked: bool_attribute(node, "blocked"),
+        managed: bool_attribute(node, "managed"),
         pending: node.attribute("pending").map(str::to_owned),
         nodes: node.children().filter(|node| node.has_tag_name("node")).map(|node| text(node, "name")).collect(),
     }
@@ -51,7 +51,7 @@ pub(super) fn failure(node: Node<'_, '_>) -> FailureView {
 }
 
 /// Translates the role names of Pacemaker 2.0 (Master, Slave) to those of 2.1 (Promoted, Unpromoted).
-fn modern(role: &str) -> String {
+fn normalize_role(role: &str) -> String {
     match role {
         "Master" => "Promoted",
         "Slave" => "Unpromoted",
@@ -76,7 +76,7 @@ pub(super) fn text(node: Node<'_, '_>, name: &str) -> String {
     node.attribute(name).unwrap_or_default().to_owned()
 }
 
-pub(super) fn truth(node: Node<'_, '_>, name: &str) -> bool {
+pub(super) fn bool_attribute(node: Node<'_, '_>, name: &str) -> bool {
     node.attribute(name).is_some_and(is_true)
 }
 

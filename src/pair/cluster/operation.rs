@@ -24,7 +24,7 @@ pub struct OperationView {
 impl OperationView {
     /// `ok since 2026-11-22 17:52:30 CET, every 60 s`.
     #[must_use]
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let every = match self.interval_ms / 1000 {
             0 => String::new(),
             seconds => format!(", every {seconds} s"),
@@ -34,7 +34,7 @@ impl OperationView {
 
     /// [`Self::changed`], formatted for display.
     pub fn time(&self) -> String {
-        crate::time::reword(format!("{} {}", self.changed, self.offset).trim_end())
+        crate::time::reformat(format!("{} {}", self.changed, self.offset).trim_end())
     }
 }
 

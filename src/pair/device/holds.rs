@@ -1,6 +1,6 @@
 //! Classifies the content of an existing device: empty, created by hapair, or foreign.
 
-use super::{Device, SMALLEST, Signature, bytes};
+use super::{Device, MIN_SIZE, Signature, bytes};
 use crate::pair::drbd::Generation;
 use crate::pair::refusal::RefusalKind;
 
@@ -18,18 +18,18 @@ pub struct Evidence {
 
 /// Classification of an existing device's content.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Holds {
+pub enum DeviceContent {
     /// hapair's DRBD resource is running on the device, or the device has metadata that hapair created.
     Ours,
     /// The device has metadata that hapair created, but the node's record is lost. Contains the source that identified
     /// the metadata.
-    Known(String),
+    Unrecorded(String),
     /// hapair was interrupted while creating metadata; the device contains nothing else.
-    HalfMade {
+    Interrupted {
         /// The metadata is complete; only the record is missing.
         complete: bool,
     },
-    Nothing,
+    Empty,
     /// The device contains data, and the answers file consents to erasing it. Contains a description of what will be
     /// lost.
     Erasable(String),
@@ -74,8 +74,8 @@ impl Device {
         } else if self.unreadable {
             let next = format!("check `dmesg` and `dd if={} of=/dev/null bs=1M count=1`", self.path);
             return Some((format!("{name} can't be read"), next));
-        } else if self.size < SMALLEST {
-            (format!("{name} has only {size}; at least {} are needed", bytes(SMALLEST)), "name a larger `device`")
+        } else if self.size < MIN_SIZE {
+            (format!("{name} has only {size}; at least {} are needed", bytes(MIN_SIZE)), "name a larger `device`")
         } else {
             return None;
         };
@@ -83,34 +83,34 @@ impl Device {
     }
 
     /// Classifies the device's content. Call only if the device is [`Device::block`] and not [`Device::unusable`].
-    pub fn holds(&self, erase: &str, evidence: &Evidence) -> Holds {
+    pub fn classify(&self, erase: &str, evidence: &Evidence) -> DeviceContent {
         let is = |uuid: &str, sig: &Signature| !uuid.is_empty() && sig.uuid.eq_ignore_ascii_case(uuid);
         if self.attached {
             // The signature is read only if there is no record.
             return match (&self.made, self.drbd()) {
-                (None, Some(_)) => Holds::Known("the kernel, which runs DRBD on it".to_owned()),
-                _ => Holds::Ours,
+                (None, Some(_)) => DeviceContent::Unrecorded("the kernel, which runs DRBD on it".to_owned()),
+                _ => DeviceContent::Ours,
             };
         }
         let drbd = self.drbd();
         if let Some(sig) = drbd {
             if self.made.as_ref().is_some_and(|made| is(made, sig)) {
-                return Holds::Ours;
+                return DeviceContent::Ours;
             }
             if evidence.uuids.iter().any(|uuid| is(uuid, sig)) {
-                return Holds::Known("its peer, or the state folder".to_owned());
+                return DeviceContent::Unrecorded("its peer, or the state folder".to_owned());
             }
         }
         let others = self.signatures.iter().any(|s| s.kind != "drbd");
         // drbdmeta writes only at the end of the device, so anything at its beginning is not ours.
         if self.making && !others && !self.head {
-            return Holds::HalfMade { complete: drbd.is_some() };
+            return DeviceContent::Interrupted { complete: drbd.is_some() };
         }
         if self.signatures.is_empty() && !self.head && !self.middle && !self.tail {
-            return Holds::Nothing;
+            return DeviceContent::Empty;
         }
         if let Some((what, next)) = self.protected(evidence) {
-            return Holds::Foreign { what, next };
+            return DeviceContent::Foreign { what, next };
         }
         self.consent(erase)
     }
@@ -165,7 +165,7 @@ impl Device {
                 format!("{name} has no partition table, and the whole disk holds {}", self.content()),
                 format!(
                     "name another `device`; hapair never creates a partition table, so `erase` does not cover this. If you don't need its data, erase it by hand: {}",
-                    emptied(disk)
+                    manual_erase_command(disk)
                 ),
             );
         }
@@ -186,21 +186,24 @@ impl Device {
     }
 
     /// Classifies a device with unknown data, depending on whether `erase` in the answers file names the device.
-    fn consent(&self, erase: &str) -> Holds {
+    fn consent(&self, erase: &str) -> DeviceContent {
         let what = self.content();
         let (name, size) = (self.name(), bytes(self.size));
         match self.consented(erase) {
-            Consent::Given => Holds::Erasable(format!("{what} on {name}, {size}")),
-            Consent::Missing(why) => Holds::Foreign {
+            Consent::Given => DeviceContent::Erasable(format!("{what} on {name}, {size}")),
+            Consent::Missing(why) => DeviceContent::Foreign {
                 what: format!(
                     "{name} ({size}) holds {what}{}",
                     if why.is_empty() { String::new() } else { format!(", and {why}") }
                 ),
                 next: self.how_to_consent(),
             },
-            Consent::Spent(why) => Holds::Foreign {
+            Consent::Spent(why) => DeviceContent::Foreign {
                 what: format!("{name} ({size}) holds {what}, and {why}"),
-                next: format!("check what it holds; if you don't need it, erase it by hand: {}", emptied(&self.real)),
+                next: format!(
+                    "check what it holds; if you don't need it, erase it by hand: {}",
+                    manual_erase_command(&self.real)
+                ),
             },
         }
     }
@@ -236,7 +239,7 @@ impl Device {
             ),
             None => format!(
                 "it has neither a serial nor a by-id name, so the answers can't name it; if you don't need this data, erase it by hand: {}",
-                emptied(&self.real)
+                manual_erase_command(&self.real)
             ),
         }
     }
@@ -291,7 +294,7 @@ pub enum Consent {
 }
 
 /// How to erase a device by hand.
-fn emptied(device: &str) -> String {
+fn manual_erase_command(device: &str) -> String {
     format!("`wipefs -a {device} && dd if=/dev/zero of={device} bs=1M` (or `blkdiscard -z {device}`)")
 }
 

@@ -86,7 +86,8 @@ impl Replica {
 
     /// The device that is furthest from healthy.
     pub fn worst(&self) -> Option<&Device> {
-        self.devices().min_by_key(|device| (device.connected(), device.disk == DiskState::UpToDate, device.whole()))
+        self.devices()
+            .min_by_key(|device| (device.connected(), device.disk == DiskState::UpToDate, device.is_in_sync()))
     }
 
     /// KiB that have changed here since the copies were last equal. After a crash this includes DRBD's activity log.
@@ -103,7 +104,7 @@ impl Mirror {
 
     /// Both copies are connected and up to date.
     pub fn healthy(&self) -> bool {
-        At::BOTH.into_iter().all(|at| self.on(at).is_some_and(|replica| replica.all(Device::whole)))
+        At::BOTH.into_iter().all(|at| self.on(at).is_some_and(|replica| replica.all(Device::is_in_sync)))
     }
 
     /// Whether any volume is connected, as either node sees it.

@@ -34,7 +34,7 @@ fn proc_of_80_and_83() {
     assert_eq!(found.devices.len(), 1);
     let sync = found.devices[0].sync.as_ref().expect("sync");
     assert_eq!((sync.left_kib, sync.eta_seconds, sync.speed_kib), (Some(1_039_000), Some(219), Some(4728)));
-    assert!(!found.devices[0].whole() && found.devices[0].connected() && found.devices[0].syncing());
+    assert!(!found.devices[0].is_in_sync() && found.devices[0].connected() && found.devices[0].syncing());
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn proc_of_84_idle_and_alone() {
         "version: 8.4.11 (api:1/proto:86-101)\nsrcversion: F73C670A7EC572DB9CF3E5B \n\n 1: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate C r-----\n    ns:0 nr:0 dw:0 dr:0 al:8 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:0\n 2: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C r-----\n",
     );
     assert!(found.minor(0).is_none());
-    assert!(found.minor(1).is_some_and(Device::whole));
+    assert!(found.minor(1).is_some_and(Device::is_in_sync));
     assert!(found.minor(2).is_some_and(|d| !d.connected() && d.peer_role == Role::Unknown));
 }
 
@@ -54,9 +54,9 @@ fn status_of_9_and_84() {
     assert_eq!(d.sync.as_ref().map(|s| s.percent), Some(8.7));
     let d =
         status("r0 role:Primary\n  disk:UpToDate\n  node2 role:Primary\n    peer-disk:UpToDate\n", "r0").expect("r0");
-    assert!(d.whole());
+    assert!(d.is_in_sync());
     let d = status("r0 role:Secondary\n  disk:Inconsistent\n  peer role:Secondary\n    replication:Established peer-disk:Inconsistent\n", "r0").expect("r0");
-    assert!(d.connected() && !d.whole());
+    assert!(d.connected() && !d.is_in_sync());
     let d = status("r0 role:Secondary\n  disk:UpToDate\n  node2 connection:Connecting\n", "r0").expect("r0");
     assert_eq!((d.connection, d.peer_disk), (Connection::WFConnection, DiskState::DUnknown));
     let d = status("r0 role:Secondary\n  disk:UpToDate\n  node2 connection:StandAlone\n", "r0").expect("r0");

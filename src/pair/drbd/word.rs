@@ -37,7 +37,7 @@ const SINCE_9: &str = "connection connection-mesh host hosts node-id outside-add
     require-drbd-module-version-le require-drbd-module-version-lt require-drbd-module-version-ne template-file tiebreaker via";
 
 /// A name or path for a file of this dialect (`8.0`, `8.4` or `9`), quoted if drbdadm would read it as anything else.
-pub fn word<'a>(text: &'a str, dialect: &str) -> Cow<'a, str> {
+pub fn quote_if_needed<'a>(text: &'a str, dialect: &str) -> Cow<'a, str> {
     if is_name(text, dialect) {
         Cow::Borrowed(text)
     } else {
@@ -82,12 +82,21 @@ mod tests {
         for name in
             ["r0", "node1", "/dev/sda3", "/dev/disk/by-id/scsi-0QEMU_HARDDISK_A1-part3", "123456789", "10m", "1-2"]
         {
-            assert!(["8.0", "8.4", "9"].iter().all(|dialect| word(name, dialect) == name), "{name}");
+            assert!(["8.0", "8.4", "9"].iter().all(|dialect| quote_if_needed(name, dialect) == name), "{name}");
         }
         for name in ["disk", "01", "10s", "/dev/disk/by-id/md-name-node1:0", "/dev/mapper/a+b", &"a".repeat(129)] {
-            assert!(["8.0", "8.4", "9"].iter().all(|dialect| word(name, dialect) == format!("\"{name}\"")), "{name}");
+            assert!(
+                ["8.0", "8.4", "9"].iter().all(|dialect| quote_if_needed(name, dialect) == format!("\"{name}\"")),
+                "{name}"
+            );
         }
-        assert_eq!(["8.0", "8.4", "9"].map(|dialect| word("size", dialect)), ["\"size\"", "\"size\"", "size"]);
-        assert_eq!(["8.0", "8.4", "9"].map(|dialect| word("host", dialect)), ["host", "\"host\"", "\"host\""]);
+        assert_eq!(
+            ["8.0", "8.4", "9"].map(|dialect| quote_if_needed("size", dialect)),
+            ["\"size\"", "\"size\"", "size"]
+        );
+        assert_eq!(
+            ["8.0", "8.4", "9"].map(|dialect| quote_if_needed("host", dialect)),
+            ["host", "\"host\"", "\"host\""]
+        );
     }
 }

@@ -49,14 +49,14 @@ pub(super) fn parse(outputs: &[Output]) -> Clock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::scripted::{fails, says};
+    use crate::node::scripted::{fails, succeeds};
 
     #[test]
     fn a_clock_is_read() {
-        assert_eq!(parse(&[says("yes\n")]).synchronized, Some(true));
-        assert_eq!(parse(&[says("no")]).synchronized, Some(false));
+        assert_eq!(parse(&[succeeds("yes\n")]).synchronized, Some(true));
+        assert_eq!(parse(&[succeeds("no")]).synchronized, Some(false));
         assert_eq!(parse(&[fails(1, "Failed to connect to bus")]).synchronized, None);
-        assert_eq!(millis(&says("1795380000.123456789\n")), Some(1_795_380_000_123));
-        assert_eq!(millis(&says("1.5")), None);
+        assert_eq!(millis(&succeeds("1795380000.123456789\n")), Some(1_795_380_000_123));
+        assert_eq!(millis(&succeeds("1.5")), None);
     }
 }

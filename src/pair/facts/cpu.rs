@@ -24,7 +24,7 @@ pub struct Cpu {
 /// Features that a guest gets if two different processors both support them, as (kernel name, libvirt name). The first
 /// rows belong to the levels x86-64-v2 and x86-64-v3; the last rows protect the guest from processor bugs
 /// (qemu-cpu-models(7)). libvirt omits features that KVM does not pass through.
-const FOR_GUESTS: [(&str, &str); 34] = [
+const GUEST_FEATURES: [(&str, &str); 34] = [
     ("lahf_lm", "lahf_lm"),
     ("popcnt", "popcnt"),
     ("ssse3", "ssse3"),
@@ -70,7 +70,7 @@ impl Cpu {
     /// Whether a guest that uses all features of this processor can also run on `other`. A new kernel or microcode adds
     /// flags and bugs on one node before the other, so processors that once matched continue to match, even if one
     /// machine is replaced by an identical one.
-    pub fn like(&self, other: &Cpu) -> bool {
+    pub fn is_compatible_with(&self, other: &Cpu) -> bool {
         let were_alike = !self.signature.is_empty()
             && self.signature == other.signature
             && [&self.recorded, &other.recorded].contains(&&self.signature);
@@ -82,11 +82,11 @@ impl Cpu {
     /// The features that a guest may use if it is to migrate between two different processors, by libvirt's names.
     pub fn common_for_guests(&self, other: &Cpu) -> Vec<&'static str> {
         let both = |flag: &str| self.flags.contains(flag) && other.flags.contains(flag);
-        FOR_GUESTS.iter().filter(|(flag, _)| both(flag)).map(|(_, name)| *name).collect()
+        GUEST_FEATURES.iter().filter(|(flag, _)| both(flag)).map(|(_, name)| *name).collect()
     }
 
     /// The features that this processor has and the other one lacks.
-    pub fn more_than<'a>(&'a self, other: &'a Cpu) -> Vec<&'a str> {
+    pub fn flags_missing_from<'a>(&'a self, other: &'a Cpu) -> Vec<&'a str> {
         self.flags.difference(&other.flags).map(String::as_str).collect()
     }
 }
@@ -95,7 +95,7 @@ impl Cpu {
 /// model.
 pub fn common_in(definition: &str) -> Option<Vec<&'static str>> {
     let features =
-        FOR_GUESTS.iter().map(|(_, name)| *name).filter(|name| definition.contains(&format!("name=\"{name}\"")));
+        GUEST_FEATURES.iter().map(|(_, name)| *name).filter(|name| definition.contains(&format!("name=\"{name}\"")));
     definition.contains("<cpu mode=\"custom\"").then(|| features.collect())
 }
 
@@ -139,30 +139,30 @@ mod tests {
         assert_eq!(cpu.count, 5);
         assert!(cpu.virtualizes() && cpu.flags.contains("sse4a"));
         let other = parse("flags : fpu svm\n", "");
-        assert_eq!(cpu.more_than(&other), ["hypervisor", "sse4a"]);
-        assert_eq!((other.count, other.more_than(&cpu).len()), (0, 0));
+        assert_eq!(cpu.flags_missing_from(&other), ["hypervisor", "sse4a"]);
+        assert_eq!((other.count, other.flags_missing_from(&cpu).len()), (0, 0));
     }
 
     #[test]
     fn guests_on_different_processors_get_the_common_features() {
         let old = parse("vendor_id : GenuineIntel\nflags : sse4_2 ssse3 popcnt aes ibrs\n", "");
         let new = parse("vendor_id : GenuineIntel\nflags : sse4_2 ssse3 popcnt aes ibrs avx avx2 avx512f\n", "");
-        assert!(new.like(&new.clone()) && !new.like(&old));
+        assert!(new.is_compatible_with(&new.clone()) && !new.is_compatible_with(&old));
         let common = ["popcnt", "ssse3", "sse4.2", "aes", "spec-ctrl"];
         assert_eq!((new.common_for_guests(&old), old.common_for_guests(&new)), (common.to_vec(), common.to_vec()));
         // Identical flags, but only one stepping has this bug. libvirt exposes that difference to guests too.
         let other = Cpu { bugs: ["mds".to_owned()].into(), ..new.clone() };
-        assert!(!new.like(&other) && new.common_for_guests(&other).contains(&"avx2"));
+        assert!(!new.is_compatible_with(&other) && new.common_for_guests(&other).contains(&"avx2"));
     }
 
     #[test]
     fn an_update_of_one_node_changes_nothing_but_another_processor_does() {
         let known = |info: &str| Cpu { recorded: parse(INFO, "").signature, ..parse(info, "") };
         for updated in [INFO.replace("sysret", "tsa sysret"), INFO.replace("fpu", "fpu verw_clear")] {
-            assert!(known(INFO).like(&known(&updated)));
-            assert!(known(INFO).like(&parse(&updated, "")), "a new machine");
-            assert!(!parse(INFO, "").like(&parse(&updated, "")), "a new pair");
-            assert!(!known(INFO).like(&known(&format!("{updated}stepping : 2\n"))));
+            assert!(known(INFO).is_compatible_with(&known(&updated)));
+            assert!(known(INFO).is_compatible_with(&parse(&updated, "")), "a new machine");
+            assert!(!parse(INFO, "").is_compatible_with(&parse(&updated, "")), "a new pair");
+            assert!(!known(INFO).is_compatible_with(&known(&format!("{updated}stepping : 2\n"))));
         }
     }
 }

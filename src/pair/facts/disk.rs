@@ -21,7 +21,7 @@ pub struct Content {
 
 impl Content {
     /// `ext4 'data'`; `None` if nothing is known.
-    pub fn words(&self) -> Option<String> {
+    pub fn describe(&self) -> Option<String> {
         match (self.kind.as_str(), self.label.as_str()) {
             ("", _) => None,
             (kind, "") => Some(kind.to_owned()),
@@ -31,7 +31,7 @@ impl Content {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Part {
+pub struct DiskPartition {
     /// Path, `/dev/sda3`.
     pub path: String,
     pub number: u32,
@@ -48,9 +48,9 @@ pub struct Part {
     pub by_id: Vec<String>,
 }
 
-impl Part {
+impl DiskPartition {
     /// Whether `device` is the partition's path or one of its names under /dev/disk/by-id.
-    pub fn is(&self, device: &str) -> bool {
+    pub fn has_path(&self, device: &str) -> bool {
         self.path == device || is_one_of(device, &self.by_id)
     }
 }
@@ -90,10 +90,10 @@ pub struct Disk {
     pub table: String,
     /// What the whole disk holds, if it has no partition table.
     pub content: Content,
-    /// Current uses of the whole disk; see [`Part::uses`].
+    /// Current uses of the whole disk; see [`DiskPartition::uses`].
     pub uses: Vec<String>,
     /// Ordered by position.
-    pub parts: Vec<Part>,
+    pub parts: Vec<DiskPartition>,
     /// Gaps of at least 1 MiB between and after the partitions, ordered by position. A disk without a table or content
     /// is a single gap. Gaps inside an extended partition are not included.
     pub gaps: Vec<Gap>,
@@ -101,7 +101,7 @@ pub struct Disk {
 
 impl Disk {
     /// Whether `device` is the disk's path or one of its names under /dev/disk/by-id.
-    pub fn is(&self, device: &str) -> bool {
+    pub fn has_path(&self, device: &str) -> bool {
         self.path() == device || is_one_of(device, &self.by_id)
     }
 
@@ -111,7 +111,7 @@ impl Disk {
     }
 
     /// Free bytes after the last partition: what `storage.create: rest` would use.
-    pub fn room(&self) -> u64 {
+    pub fn free_bytes(&self) -> u64 {
         self.gaps.iter().find(|gap| gap.last).map_or(0, |gap| gap.bytes)
     }
 
@@ -159,7 +159,7 @@ pub struct Volume {
     /// Logical sector size in bytes; 0 if unknown.
     pub sector: u64,
     pub content: Content,
-    /// Current uses of the volume; see [`Part::uses`].
+    /// Current uses of the volume; see [`DiskPartition::uses`].
     pub uses: Vec<String>,
     /// Names under /dev/disk/by-id.
     pub by_id: Vec<String>,
@@ -167,12 +167,12 @@ pub struct Volume {
 
 impl Volume {
     /// Whether `device` is the volume's path or one of its names under /dev/disk/by-id.
-    pub fn is(&self, device: &str) -> bool {
+    pub fn has_path(&self, device: &str) -> bool {
         self.path == device || is_one_of(device, &self.by_id)
     }
 
     /// A path that is stable across reboots; md0 may come back as md127.
-    pub fn lasting_path(&self) -> String {
+    pub fn persistent_path(&self) -> String {
         let id = self.by_id.iter().find(|name| name.starts_with("md-uuid-"));
         id.map_or_else(|| self.path.clone(), |name| format!("/dev/disk/by-id/{name}"))
     }
@@ -227,16 +227,16 @@ pub(super) fn parse(outputs: &[Output]) -> Blocks {
     found
 }
 
-fn all<'k, 'a>(keys: &'k Keys<'a>, key: &str) -> &'k [&'a str] {
+fn values<'k, 'a>(keys: &'k Keys<'a>, key: &str) -> &'k [&'a str] {
     keys.get(key).map(Vec::as_slice).unwrap_or_default()
 }
 
-fn one<'a>(keys: &Keys<'a>, key: &str) -> &'a str {
-    all(keys, key).last().map_or("", |value| value.trim())
+fn last_value<'a>(keys: &Keys<'a>, key: &str) -> &'a str {
+    values(keys, key).last().map_or("", |value| value.trim())
 }
 
 fn number(keys: &Keys<'_>, key: &str) -> u64 {
-    one(keys, key).parse().unwrap_or(0)
+    last_value(keys, key).parse().unwrap_or(0)
 }
 
 /// `cciss!c0d0` in sysfs is `/dev/cciss/c0d0`.
@@ -257,17 +257,17 @@ impl DeviceTables<'_> {
         let line = self.lsblk.lines().find(|line| value(line, "NAME") == device(name)).unwrap_or_default();
         let told = |key: &str| value(line, key).trim().to_owned();
         let or = |told: String, other: String| if told.is_empty() { other } else { told };
-        let sysfs_model = format!("{} {}", one(keys, "vendor"), one(keys, "model"));
+        let sysfs_model = format!("{} {}", last_value(keys, "vendor"), last_value(keys, "model"));
         // The kernel reports the bus as the vendor of some disks.
         let sysfs_model = sysfs_model.split_whitespace().filter(|word| *word != "ATA" && *word != "0x1af4");
         let sysfs_model = sysfs_model.collect::<Vec<_>>().join(" ");
         let path = format!("/dev/{}", device(name));
         let table = self.table(&path, keys);
         let bytes = number(keys, "size") * 512;
-        let mut parts: Vec<Part> = self
+        let mut parts: Vec<DiskPartition> = self
             .devices
             .iter()
-            .filter(|(_, part)| one(part, "part") == name)
+            .filter(|(_, part)| last_value(part, "part") == name)
             .map(|(child, part)| self.part(child, part, keys))
             .collect();
         parts.sort_by_key(|part| (part.start, part.number));
@@ -280,12 +280,12 @@ impl DeviceTables<'_> {
         Disk {
             bytes,
             sector: number(keys, "sector"),
-            serial: or(told("SERIAL"), one(keys, "serial").to_owned()),
+            serial: or(told("SERIAL"), last_value(keys, "serial").to_owned()),
             model: or(told("MODEL"), sysfs_model),
             by_id: self.names(&device(name)),
             transport: told("TRAN"),
-            removable: one(keys, "removable") == "1",
-            read_only: one(keys, "ro") == "1",
+            removable: last_value(keys, "removable") == "1",
+            read_only: last_value(keys, "ro") == "1",
             table,
             content,
             uses: self.uses(name, keys),
@@ -297,7 +297,7 @@ impl DeviceTables<'_> {
 
     /// Type of the partition table, from sfdisk or from blkid.
     fn table(&self, path: &str, keys: &Keys<'_>) -> String {
-        let dump = all(keys, "table");
+        let dump = values(keys, "table");
         if let Some(label) = dump.iter().find_map(|line| line.strip_prefix("label: ")) {
             return label.trim().to_owned();
         }
@@ -308,16 +308,16 @@ impl DeviceTables<'_> {
         self.signature(path).map(|line| value(line, "PTTYPE")).unwrap_or_default()
     }
 
-    fn part(&self, name: &str, keys: &Keys<'_>, disk: &Keys<'_>) -> Part {
+    fn part(&self, name: &str, keys: &Keys<'_>, disk: &Keys<'_>) -> DiskPartition {
         let path = format!("/dev/{}", device(name));
-        let entry = all(disk, "table").iter().find(|line| line.split_whitespace().next() == Some(&path));
+        let entry = values(disk, "table").iter().find(|line| line.split_whitespace().next() == Some(&path));
         let field = |key: &str| Some(entry?.split(key).nth(1)?.split(',').next()?.trim());
         let sector = Some(number(disk, "sector")).filter(|sector| *sector >= 512).unwrap_or(512);
         let kind = field("type=").or_else(|| field("Id=")).unwrap_or_default().to_ascii_lowercase();
         let extended = ["5", "f", "85"].contains(&kind.trim_start_matches('0'));
         let told = number(keys, "size") * 512;
-        Part {
-            number: one(keys, "number").parse().unwrap_or(0),
+        DiskPartition {
+            number: last_value(keys, "number").parse().unwrap_or(0),
             start: number(keys, "start") * 512,
             // The kernel reports an extended partition with the size of a boot sector.
             bytes: match field("size=").and_then(|sectors| sectors.parse::<u64>().ok()) {
@@ -333,11 +333,11 @@ impl DeviceTables<'_> {
     }
 
     fn volume(&self, name: &str, keys: &Keys<'_>) -> Volume {
-        let mapped = one(keys, "dm-name");
+        let mapped = last_value(keys, "dm-name");
         let path = if mapped.is_empty() { format!("/dev/{name}") } else { format!("/dev/mapper/{mapped}") };
-        let kind = match one(keys, "dm-uuid").split_once('-') {
+        let kind = match last_value(keys, "dm-uuid").split_once('-') {
             Some((kind, _)) => kind.to_ascii_lowercase(),
-            None => one(keys, "raid").to_owned(),
+            None => last_value(keys, "raid").to_owned(),
         };
         Volume {
             kind,
@@ -375,7 +375,7 @@ impl DeviceTables<'_> {
     /// Who uses a device: mounts, swap space, and devices on top of it.
     fn uses(&self, name: &str, keys: &Keys<'_>) -> Vec<String> {
         let path = format!("/dev/{}", device(name));
-        let mapped = format!("/dev/mapper/{}", one(keys, "dm-name"));
+        let mapped = format!("/dev/mapper/{}", last_value(keys, "dm-name"));
         let is_it = |source: &str| source == path || source == mapped;
         let mut uses: Vec<String> = Vec::new();
         let mut add = |text: String| {
@@ -383,12 +383,12 @@ impl DeviceTables<'_> {
                 uses.push(text);
             }
         };
-        let number = one(keys, "dev");
+        let number = last_value(keys, "dev");
         for line in super::section(self.uses, "/proc/self/mountinfo").lines() {
             let words: Vec<&str> = line.split_whitespace().collect();
             let source = words.iter().skip_while(|word| **word != "-").nth(2).copied().unwrap_or_default();
             if words.len() > 4 && ((!number.is_empty() && words[2] == number) || is_it(source)) {
-                add(format!("mounted on {}", plain(words[4])));
+                add(format!("mounted on {}", unescape_mount_point(words[4])));
             }
         }
         for line in super::section(self.uses, "/proc/mounts").lines() {
@@ -396,7 +396,7 @@ impl DeviceTables<'_> {
             if let (Some(source), Some(place)) = (words.next(), words.next())
                 && is_it(source)
             {
-                add(format!("mounted on {}", plain(place)));
+                add(format!("mounted on {}", unescape_mount_point(place)));
             }
         }
         for line in super::section(self.uses, "/proc/swaps").lines() {
@@ -404,8 +404,8 @@ impl DeviceTables<'_> {
                 add("swap space".to_owned());
             }
         }
-        for holder in all(keys, "holder") {
-            let named = self.devices.get(holder).map(|keys| one(keys, "dm-name")).unwrap_or_default();
+        for holder in values(keys, "holder") {
+            let named = self.devices.get(holder).map(|keys| last_value(keys, "dm-name")).unwrap_or_default();
             add(format!("held by {}", if named.is_empty() { holder } else { named }));
         }
         uses
@@ -413,11 +413,11 @@ impl DeviceTables<'_> {
 }
 
 /// Spaces in a mount point are `\040`, proc(5).
-fn plain(path: &str) -> String {
+fn unescape_mount_point(path: &str) -> String {
     path.replace("\\040", " ").replace("\\011", "\t").replace("\\134", "\\")
 }
 
-fn gaps(parts: &[Part], bytes: u64, table: &str) -> Vec<Gap> {
+fn gaps(parts: &[DiskPartition], bytes: u64, table: &str) -> Vec<Gap> {
     // The last 33 sectors hold the backup of a GPT.
     let end = if table == "gpt" { bytes.saturating_sub(MIB) } else { bytes };
     let mut gaps = Vec::new();

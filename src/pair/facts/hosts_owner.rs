@@ -9,7 +9,7 @@ const OWNER: &str = include_str!("hosts_owner.sh");
 const INSTANCE: &str = "/var/lib/cloud/instance/";
 
 /// The file that tells cloud-init to leave /etc/hosts alone.
-pub const OURS: &str = "/etc/cloud/cloud.cfg.d/99-hapair.cfg";
+pub const OVERRIDE_FILE: &str = "/etc/cloud/cloud.cfg.d/99-hapair.cfg";
 
 /// The setting by which cloud-init rewrites /etc/hosts at each boot.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,10 +21,10 @@ pub struct CloudInit {
 }
 
 impl CloudInit {
-    /// Whether [`OURS`] can override the setting: [`OURS`] must be read later, and the setting must not come from the machine's
+    /// Whether [`OVERRIDE_FILE`] can override the setting: [`OVERRIDE_FILE`] must be read later, and the setting must not come from the machine's
     /// own data.
-    pub fn can_be_told(&self) -> bool {
-        !self.file.starts_with(INSTANCE) && self.file.as_str() < OURS
+    pub fn can_be_overridden(&self) -> bool {
+        !self.file.starts_with(INSTANCE) && self.file.as_str() < OVERRIDE_FILE
     }
 }
 
@@ -97,19 +97,19 @@ mod tests {
         const MAIN: &str = "/etc/cloud/cloud.cfg";
         const PART: &str = "/etc/cloud/cloud.cfg.d/90_dpkg_local.cfg";
         const DATA: &str = "/var/lib/cloud/instance/cloud-config.txt";
-        let by = |files: &[(&str, &str)]| on(files).map(|found| (found.can_be_told(), found.file, found.value));
+        let by = |files: &[(&str, &str)]| on(files).map(|found| (found.can_be_overridden(), found.file, found.value));
         let said = |can: bool, file: &str, value: &str| Some((can, file.to_owned(), value.to_owned()));
         assert_eq!(by(&[]), None);
         assert_eq!(by(&[(MAIN, "users: [default]\n#manage_etc_hosts: true\n")]), None);
         assert_eq!(by(&[(MAIN, ""), (PART, "manage_etc_hosts: True   # by MAAS\n")]), said(true, PART, "true"));
         assert_eq!(by(&[(MAIN, "\"manage_etc_hosts\": 'localhost'\n")]), said(true, MAIN, "localhost"));
         assert_eq!(
-            by(&[(MAIN, ""), (PART, "manage_etc_hosts: template\n"), (OURS, "manage_etc_hosts: false\n")]),
+            by(&[(MAIN, ""), (PART, "manage_etc_hosts: template\n"), (OVERRIDE_FILE, "manage_etc_hosts: false\n")]),
             None
         );
         // Data that came with the machine can't be overridden, and neither can a file that is read later.
         let data = (DATA, "#cloud-config\nhostname: srv17\nmanage_etc_hosts: true\n");
-        assert_eq!(by(&[(MAIN, ""), (OURS, "manage_etc_hosts: false\n"), data]), said(false, DATA, "true"));
+        assert_eq!(by(&[(MAIN, ""), (OVERRIDE_FILE, "manage_etc_hosts: false\n"), data]), said(false, DATA, "true"));
         let later = "/etc/cloud/cloud.cfg.d/99-site.cfg";
         assert_eq!(by(&[(MAIN, ""), (later, "manage_etc_hosts: yes\n")]), said(false, later, "yes"));
         assert_eq!(by(&[(MAIN, ""), data, ("/etc/cloud/cloud-init.disabled", "")]), None);

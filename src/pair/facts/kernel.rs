@@ -72,14 +72,14 @@ pub(super) fn parse(outputs: &[Output], drbd: &str) -> Option<(String, Kernel)> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::scripted::{fails, says};
+    use crate::node::scripted::{fails, succeeds};
 
     fn outputs() -> Vec<Output> {
         vec![
-            says("node1 6.1.0-56-amd64 x86_64\n"),
-            says("8.4.11\n"),
-            says("/lib/modules/6.1.0-56-amd64/kernel/fs/ocfs2/ocfs2.ko\n"),
-            says("CONFIG_XEN=y\nCONFIG_XEN_PV=y\nCONFIG_XEN_PV_DOM0=y\nCONFIG_XEN_DOM0=y\n"),
+            succeeds("node1 6.1.0-56-amd64 x86_64\n"),
+            succeeds("8.4.11\n"),
+            succeeds("/lib/modules/6.1.0-56-amd64/kernel/fs/ocfs2/ocfs2.ko\n"),
+            succeeds("CONFIG_XEN=y\nCONFIG_XEN_PV=y\nCONFIG_XEN_PV_DOM0=y\nCONFIG_XEN_DOM0=y\n"),
             fails(1, "od: /sys/firmware/efi/efivars/...: No such file or directory"),
         ]
     }
@@ -95,10 +95,10 @@ mod tests {
     #[test]
     fn what_a_cloud_kernel_lacks_and_secure_boot_are_detected() {
         let mut outputs = outputs();
-        outputs[0] = says("node1 6.1.0-56-cloud-amd64 x86_64\n");
+        outputs[0] = succeeds("node1 6.1.0-56-cloud-amd64 x86_64\n");
         outputs[2] = fails(1, "modinfo: ERROR: Module ocfs2 not found.");
         outputs[3] = fails(1, "");
-        outputs[4] = says("   1\n");
+        outputs[4] = succeeds("   1\n");
         let (_, kernel) = parse(&outputs, "").expect("a kernel");
         assert!(kernel.secure_boot);
         assert_eq!((kernel.ocfs2, kernel.dom0), (Some(false), Some(false)));

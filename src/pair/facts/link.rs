@@ -18,7 +18,7 @@ pub struct Address {
 
 impl Address {
     /// Whether another address is in the same network.
-    pub fn reaches(self, other: Ipv4Addr) -> bool {
+    pub fn is_same_network(self, other: Ipv4Addr) -> bool {
         net::is_within(other, (self.address, self.prefix.min(32)))
     }
 }
@@ -155,10 +155,10 @@ mod tests {
     #[test]
     fn an_address_reaches_its_own_network() {
         let own = Address { address: Ipv4Addr::new(10, 78, 0, 1), prefix: 30 };
-        assert!(own.reaches(Ipv4Addr::new(10, 78, 0, 2)));
-        assert!(!own.reaches(Ipv4Addr::new(10, 78, 0, 5)));
-        assert!(Address { prefix: 0, ..own }.reaches(Ipv4Addr::new(1, 1, 1, 1)));
-        assert!(!Address { prefix: 32, ..own }.reaches(Ipv4Addr::new(10, 78, 0, 2)));
+        assert!(own.is_same_network(Ipv4Addr::new(10, 78, 0, 2)));
+        assert!(!own.is_same_network(Ipv4Addr::new(10, 78, 0, 5)));
+        assert!(Address { prefix: 0, ..own }.is_same_network(Ipv4Addr::new(1, 1, 1, 1)));
+        assert!(!Address { prefix: 32, ..own }.is_same_network(Ipv4Addr::new(10, 78, 0, 2)));
     }
 
     #[test]

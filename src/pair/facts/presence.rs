@@ -4,12 +4,12 @@ use std::net::Ipv4Addr;
 
 use crate::node::{Cmd, Output};
 use crate::pair::drbd;
-use crate::pair::unfit::Messaging;
+use crate::pair::unfit::CorosyncConfig;
 
 /// The default port of sshd.
-pub const USUAL_SSH_PORT: u16 = 22;
+pub const DEFAULT_SSH_PORT: u16 = 22;
 
-const LOOK: &str = include_str!("presence.sh");
+const QUERY: &str = include_str!("presence.sh");
 
 /// The DRBD resources in the kernel; the first versions of `drbdsetup` only know minor numbers.
 const DRBD: &str = r#"[ -r /proc/drbd ] || exit 0
@@ -85,12 +85,12 @@ impl Presence {
             // An IPv6 socket for any address also accepts IPv4 if there is no separate IPv4 socket.
             ["0.0.0.0", "*", "[::]", &own].contains(&address).then(|| port.parse::<u16>().ok())?
         });
-        ports.min_by_key(|port| *port != USUAL_SSH_PORT)
+        ports.min_by_key(|port| *port != DEFAULT_SSH_PORT)
     }
 
     /// Corosync's cluster and the CIB.
-    pub fn messaging(&self) -> Messaging<'_> {
-        Messaging {
+    pub fn messaging(&self) -> CorosyncConfig<'_> {
+        CorosyncConfig {
             cluster: &self.corosync_cluster,
             nodes: &self.corosync_nodes,
             addresses: &self.corosync_addresses,
@@ -100,18 +100,18 @@ impl Presence {
 }
 
 pub(super) fn reads() -> Vec<Cmd> {
-    vec![Cmd::read_sh(LOOK, [""; 0]), Cmd::read_sh(DRBD, [""; 0])]
+    vec![Cmd::read_sh(QUERY, [""; 0]), Cmd::read_sh(DRBD, [""; 0])]
 }
 
 pub(super) fn parse(outputs: &[Output]) -> Presence {
     let [seen, mirrors] = super::texts(outputs);
     let drbd_degraded =
-        drbd::proc(&mirrors).devices.iter().filter(|it| !it.whole()).filter_map(|it| it.minor).collect();
+        drbd::proc(&mirrors).devices.iter().filter(|it| !it.is_in_sync()).filter_map(|it| it.minor).collect();
     let mut found = Presence { drbd_disks: drbd_disks(&mirrors), drbd_degraded, ..Presence::default() };
     let mut section = String::new();
     for line in seen.lines() {
         if let Some((file, line)) = line.split_once(':').filter(|_| line.starts_with('/')) {
-            configured(file, line, &mut section, &mut found);
+            parse_config_line(file, line, &mut section, &mut found);
             continue;
         }
         let Some((key, value)) = line.split_once('\t') else { continue };
@@ -132,7 +132,7 @@ pub(super) fn parse(outputs: &[Output]) -> Presence {
 
 /// Parses one line of a configuration file or of /proc/mounts. `section` tracks the current DRBD resource or
 /// cluster.conf section.
-fn configured(file: &str, line: &str, section: &mut String, found: &mut Presence) {
+fn parse_config_line(file: &str, line: &str, section: &mut String, found: &mut Presence) {
     if file.ends_with("/cib.xml") {
         found.cib_primitives = found.cib_primitives.max(line.parse().ok());
         return;
@@ -183,10 +183,10 @@ fn drbd_disks(shown: &str) -> Vec<DrbdDisk> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::scripted::says;
+    use crate::node::scripted::succeeds;
 
     fn presence(text: &str) -> Presence {
-        parse(&[says(text)])
+        parse(&[succeeds(text)])
     }
 
     #[test]
@@ -202,7 +202,7 @@ mod tests {
     #[test]
     fn a_node_of_an_existing_pair_is_recognized() {
         let found = parse(&[
-            says(
+            succeeds(
                 "runs\tcorosync\nruns\tpacemakerd\nruns\tcorosync\n\
             /etc/drbd.d/hapair.res:resource r0 {\n/etc/drbd.d/hapair.res:\tdevice /dev/drbd0 minor 0;\n\
             /etc/corosync/corosync.conf:\tcluster_name: pair\n/etc/corosync/corosync.conf:\t\tname: node1\n\
@@ -214,7 +214,7 @@ mod tests {
             xen\ttotal_memory           : 2047\nxen\tfree_memory            : 127\n\
             xen\tvirt_caps              : pv hvm hap gnttab-v1 gnttab-v2\n",
             ),
-            says(
+            succeeds(
                 " 0: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate C r-----\n\
             1: cs:Connected ro:Primary/Primary ds:UpToDate/Diskless C r-----\n\
             2: cs:SyncSource ro:Primary/Secondary ds:UpToDate/Inconsistent C r-----\n\

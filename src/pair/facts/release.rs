@@ -13,7 +13,7 @@ pub fn release_title(text: &str) -> String {
     release_value(text, "PRETTY_NAME")
         .or_else(|| release_value(text, "DISTRIB_DESCRIPTION"))
         .or_else(|| {
-            let (_, release, title) = older(text)?;
+            let (_, release, title) = parse_legacy_release(text)?;
             Some(if release.is_empty() { title } else { format!("{title} {release}") })
         })
         .unwrap_or_else(|| "an unknown release".to_owned())
@@ -21,7 +21,7 @@ pub fn release_title(text: &str) -> String {
 
 /// Id, release and title of a system without os-release and lsb-release, from /etc/debian_version (`5.0.10`, `lenny/sid`) or
 /// /etc/SuSE-release (`openSUSE 11.1 (x86_64)`).
-pub(crate) fn older(text: &str) -> Option<(String, String, String)> {
+pub(crate) fn parse_legacy_release(text: &str) -> Option<(String, String, String)> {
     let first = text.lines().find(|line| !line.trim().is_empty())?.trim();
     if first.contains('=') {
         return None;

@@ -67,11 +67,11 @@ pub(super) fn parse(outputs: &[Output]) -> SystemSetup {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::scripted::says;
+    use crate::node::scripted::succeeds;
 
     #[test]
     fn the_name_server_is_the_first_that_a_guest_can_reach() {
-        let found = |text: &str| parse(&[says(text)]).name_server.map(|it| it.to_string()).unwrap_or_default();
+        let found = |text: &str| parse(&[succeeds(text)]).name_server.map(|it| it.to_string()).unwrap_or_default();
         assert_eq!(found("nameserver 192.0.2.53\nnameserver 192.0.2.54\n"), "192.0.2.53");
         assert_eq!(found("nameserver 127.0.0.53\nnameserver fe80::1\nnameserver\t192.0.2.54 # office\n"), "192.0.2.54");
         assert_eq!(found("nameserver 127.0.0.1\nnameserver\n"), "");

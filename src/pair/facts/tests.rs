@@ -1,5 +1,5 @@
 use super::*;
-use crate::node::scripted::says;
+use crate::node::scripted::succeeds;
 
 /// The outputs of a survey in which these commands (given by their beginning) print these texts; all others are not installed.
 fn outputs(told: &[(&str, &str)]) -> Vec<Output> {
@@ -8,7 +8,7 @@ fn outputs(told: &[(&str, &str)]) -> Vec<Output> {
         .map(|cmd| {
             let line = cmd.argv.join(" ");
             match told.iter().find(|(begin, _)| line.starts_with(begin)) {
-                Some((_, text)) => says(*text),
+                Some((_, text)) => succeeds(*text),
                 None => Output { code: 127, ..Output::default() },
             }
         })
@@ -50,7 +50,7 @@ fn dom0() -> Vec<Output> {
 
 #[test]
 fn a_dom0_is_recognized() {
-    let facts = judge(&dom0()).expect("facts");
+    let facts = evaluate(&dom0()).expect("facts");
     assert_eq!(facts.release, "Debian GNU/Linux 12 (bookworm)");
     assert_eq!((facts.hostname.as_str(), facts.kernel.release.as_str()), ("node1", "6.1.0-56-amd64"));
     assert_eq!(facts.identity.boot_id, "6681d55d-3f5b-4a0a-9d55-0d6c3d3f6a61");
@@ -67,7 +67,7 @@ fn a_dom0_is_recognized() {
 
 #[test]
 fn devices_in_use_by_drbd_are_marked() {
-    let facts = judge(&dom0()).expect("facts");
+    let facts = evaluate(&dom0()).expect("facts");
     let (disk, part) = facts.partition("/dev/disk/by-id/scsi-0QEMU_QEMU_HARDDISK_A1-part3").expect("a partition");
     assert_eq!((disk.serial.as_str(), disk.model.as_str()), ("A1", "QEMU HARDDISK"));
     assert_eq!((part.path.as_str(), &part.uses[..]), ("/dev/sda3", &["DRBD r0".to_owned()][..]));
@@ -80,11 +80,11 @@ fn devices_in_use_by_drbd_are_marked() {
 #[test]
 fn a_machine_without_tools_has_fewer_facts() {
     let head = "==> /proc/cpuinfo <==\nprocessor\t: 0\nvendor_id\t: User Mode Linux\nmodel name\t: UML\n";
-    let facts = judge(&outputs(&[("uname", "a 2.6.22-14-xen x86_64\n"), ("head -v -n 200", head)])).expect("facts");
+    let facts = evaluate(&outputs(&[("uname", "a 2.6.22-14-xen x86_64\n"), ("head -v -n 200", head)])).expect("facts");
     assert_eq!((facts.virtualization.as_str(), facts.release.as_str()), ("uml", "an unknown release"));
     assert_eq!((facts.links.len(), facts.kernel.drbd.clone()), (0, None));
     assert!(facts.disks.is_empty() && facts.software.space.is_empty());
-    assert!(judge(&[]).is_err());
+    assert!(evaluate(&[]).is_err());
 }
 
 /// Runs the survey for real on the machine that runs the tests: the scripts work in its shell, and nothing is written.
@@ -92,7 +92,7 @@ fn a_machine_without_tools_has_fewer_facts() {
 fn this_machine_can_be_surveyed() {
     use crate::node::{ReadOnly, Transport as _, local::Local};
     let node = ReadOnly(Local::new());
-    let facts = judge(&node.exec_all(&reads()).expect("outputs")).expect("facts");
+    let facts = evaluate(&node.exec_all(&reads()).expect("outputs")).expect("facts");
     assert!(!facts.kernel.release.is_empty() && facts.memory_mib > 0);
     assert!(!facts.cpu.vendor.is_empty() && facts.cpu.count > 0);
     for disk in &facts.disks {

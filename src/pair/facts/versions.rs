@@ -45,7 +45,7 @@ impl Versions {
     }
 
     /// Describes why DRBD's own fence handler does not work here: it considers the state of a fenced peer unknown forever.
-    pub fn misread_cib(&self) -> Option<String> {
+    pub fn fence_handler_problem(&self) -> Option<String> {
         let (pacemaker, drbd) = (self.version("pacemaker")?, self.version("drbd-utils")?);
         (pacemaker >= TIMES_IN_CIB && drbd < HANDLER_READS_TIMES).then(|| {
             format!(
@@ -56,7 +56,7 @@ impl Versions {
     }
 
     /// Describes why Pacemaker can't run the fencing agents `external/*` here.
-    pub fn no_runner(&self) -> Option<String> {
+    pub fn external_agent_problem(&self) -> Option<String> {
         let needs = self.version("pacemaker")? >= RUNNER_IN_PYTHON && !self.0.contains_key("python3-pacemaker");
         needs.then(|| {
             format!(
@@ -88,14 +88,16 @@ mod tests {
         ] {
             let versions = versions(pacemaker, drbd);
             assert_eq!(
-                (versions.misread_cib().is_some(), versions.no_runner().is_some()),
+                (versions.fence_handler_problem().is_some(), versions.external_agent_problem().is_some()),
                 (misread, no_runner),
                 "{versions:?}"
             );
         }
         assert!(
-            Versions::parse("installed pacemaker 3.0.0-2\ninstalled python3-pacemaker 3.0.0-2\n").no_runner().is_none()
+            Versions::parse("installed pacemaker 3.0.0-2\ninstalled python3-pacemaker 3.0.0-2\n")
+                .external_agent_problem()
+                .is_none()
         );
-        assert_eq!(Versions::parse("").misread_cib(), None);
+        assert_eq!(Versions::parse("").fence_handler_problem(), None);
     }
 }

@@ -85,14 +85,14 @@ pub(super) fn parse(outputs: &[Output]) -> VmIdentities {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::scripted::says;
+    use crate::node::scripted::succeeds;
 
     const UUID: &str = "c0ffee00-0000-4000-8000-000000000002";
 
     #[test]
     fn only_a_vm_that_neither_node_knows_is_new() {
         let id = "0123456789abcdef0123456789abcdef";
-        let peer = parse(&[says(format!(
+        let peer = parse(&[succeeds(format!(
             "/var/lib/hapair/vm-id-web:{id}\n/var/lib/hapair/vm-id-kept:by-name\ncib:web\ncib:old\n\
              /var/lib/hapair/identity-half.conf:uuid={UUID}\n"
         ))]);
@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn a_guest_keeps_what_it_runs_with_unless_a_node_has_a_record() {
-        let running = parse(&[says(format!(
+        let running = parse(&[succeeds(format!(
             "/run/libvirt/qemu/web.xml:<uuid>{UUID}\n/run/libvirt/qemu/web.xml:machine='pc-q35-7.2\nxl/db:uuid={UUID}\n"
         ))]);
         let identity = |version: Option<&str>| VmIdentity {
@@ -115,7 +115,7 @@ mod tests {
         let found = of_pair([&VmIdentities::default(), &running]);
         assert_eq!((&found["web"], &found["db"]), (&identity(Some("7.2")), &identity(None)));
         let file = "/var/lib/hapair/identity-web.conf";
-        let recorded = parse(&[says(format!("{file}:uuid={UUID}\n{file}:machine-version=10.0\n"))]);
+        let recorded = parse(&[succeeds(format!("{file}:uuid={UUID}\n{file}:machine-version=10.0\n"))]);
         assert_eq!(of_pair([&running, &recorded])["web"], identity(Some("10.0")));
     }
 }

@@ -3,7 +3,7 @@
 use roxmltree::{Document, Node};
 
 use super::object::WATCHDOG;
-use super::sbd::{Sbd, short};
+use super::sbd::{Sbd, short_hash};
 use crate::pair::quorum;
 
 /// Properties of the cluster that decide how it fences.
@@ -58,7 +58,7 @@ fn hash_without(xml: &str, salt: &str, is_left_out: &dyn Fn(&str, &str) -> bool)
         facts.push(format!("device {id} {}", device.attribute("type").unwrap_or_default()));
         // The monitor interval has no influence on which node is switched off.
         for set in device.children().filter(|node| node.has_tag_name("instance_attributes")) {
-            let given = set.children().filter(|pair| !is_own(*pair));
+            let given = set.children().filter(|pair| !is_template_parameter(*pair));
             let given = given.filter_map(pair).filter(|(name, _)| !is_left_out(id, name));
             facts.extend(given.map(|(name, value)| format!("parameter {id} {name}={value}")));
         }
@@ -70,7 +70,7 @@ fn hash_without(xml: &str, salt: &str, is_left_out: &dyn Fn(&str, &str) -> bool)
         match node.tag_name().name() {
             "crm_config" => facts.extend(
                 node.children()
-                    .flat_map(|set| set.children().filter(|pair| !is_own(*pair)).filter_map(pair))
+                    .flat_map(|set| set.children().filter(|pair| !is_template_parameter(*pair)).filter_map(pair))
                     .filter(|(name, _)| PROPERTIES.contains(name))
                     .map(|(name, value)| format!("property {name}={value}")),
             ),
@@ -84,12 +84,12 @@ fn hash_without(xml: &str, salt: &str, is_left_out: &dyn Fn(&str, &str) -> bool)
         }
     }
     facts.sort_unstable();
-    Ok(short(&format!("{salt}\n{}", facts.join("\n"))))
+    Ok(short_hash(&format!("{salt}\n{}", facts.join("\n"))))
 }
 
 /// Whether SBD takes part in the fencing of a CIB: as a fencing device, whatever the method, or only through the watchdog.
 /// `xml` is the CIB's `<configuration>`.
-pub fn by_sbd(xml: &str) -> bool {
+pub fn uses_sbd(xml: &str) -> bool {
     const AGENTS: [&str; 3] = ["external/sbd", "fence_sbd", "fence_watchdog"];
     let Ok(document) = Document::parse(xml) else { return false };
     document.descendants().any(|node| {
@@ -123,7 +123,7 @@ impl Configuration {
     /// # Errors
     /// A message for the user that names the unknown parts.
     pub fn text(&self) -> Result<String, String> {
-        let why = self.untold();
+        let why = self.unknown_reasons();
         if !why.is_empty() {
             return Err(format!("the settings of SBD are unknown: {why}"));
         }
@@ -132,12 +132,12 @@ impl Configuration {
     }
 
     /// Why parts of the configuration are unknown; empty if all parts are known.
-    pub fn untold(&self) -> String {
+    pub fn unknown_reasons(&self) -> String {
         self.sbd.iter().filter_map(|part| part.as_ref().err()).cloned().collect::<Vec<_>>().join("; ")
     }
 
     /// Whether the configuration matches the recorded text `kept`; `None` if that can't be determined.
-    pub fn is(&self, kept: &str) -> Option<bool> {
+    pub fn matches_record(&self, kept: &str) -> Option<bool> {
         let mut parts = kept.split('+');
         if parts.next() != Some(&self.cib) || parts.clone().count() != self.sbd.len() {
             return Some(false);
@@ -152,7 +152,7 @@ impl Configuration {
 
     /// Describes how the configuration differs from the recorded text `kept`.
     pub fn difference(&self, kept: &str) -> &'static str {
-        if !is_of(kept, &self.cib) {
+        if !record_matches_cib(kept, &self.cib) {
             "the fencing configuration was changed since the last proof"
         } else if !kept.contains('+') {
             "SBD's own settings were not part of the last proof"
@@ -163,13 +163,13 @@ impl Configuration {
 }
 
 /// Whether a record belongs to a CIB with this hash.
-pub fn is_of(kept: &str, cib: &str) -> bool {
+pub fn record_matches_cib(kept: &str, cib: &str) -> bool {
     kept.split('+').next() == Some(cib)
 }
 
 /// Whether `pair` is a retry, timeout or delay parameter from hapair's templates rather than from the answers file.
 /// Early proofs were recorded without these parameters, which don't affect which node is switched off.
-fn is_own(pair: Node<'_, '_>) -> bool {
+fn is_template_parameter(pair: Node<'_, '_>) -> bool {
     const NAMES: [&str; 7] = [
         "priority-fencing-delay",
         "pcmk_delay_base",
@@ -181,7 +181,7 @@ fn is_own(pair: Node<'_, '_>) -> bool {
     ];
     let (name, id) = (pair.attribute("name").unwrap_or_default(), pair.attribute("id").unwrap_or_default());
     // `hapair-quorum` only disables an already proved level temporarily, so its changes are ignored too.
-    NAMES.contains(&name) && (id.ends_with("-once") || id.ends_with("-own")) || id.starts_with(quorum::CHANGES)
+    NAMES.contains(&name) && (id.ends_with("-once") || id.ends_with("-own")) || id.starts_with(quorum::CHANGE_ID_PREFIX)
 }
 
 fn pair<'a>(node: Node<'a, 'a>) -> Option<(&'a str, &'a str)> {
@@ -211,30 +211,33 @@ mod tests {
 
     #[test]
     fn what_can_not_be_read_is_neither_changed_nor_unchanged() {
-        use crate::pair::fencing::sbd::tests::{SOUND, said};
-        let sound = said(SOUND).unwrap();
-        let other = said(&SOUND.replace("(msgwait)  : 10", "(msgwait)  : 20")).unwrap();
-        let lost = said(&SOUND.replace("slot 0", "lost\nslot 0")).unwrap();
+        use crate::pair::fencing::sbd::tests::{HEALTHY, said};
+        let sound = said(HEALTHY).unwrap();
+        let other = said(&HEALTHY.replace("(msgwait)  : 10", "(msgwait)  : 20")).unwrap();
+        let lost = said(&HEALTHY.replace("slot 0", "lost\nslot 0")).unwrap();
         let of = |first, second| Configuration::new("c1".into(), "i1", ["node1", "node2"], Some([first, second]));
         let away = || Err("it can't be asked".to_owned());
         let now = of(Ok(&sound), Ok(&sound));
         let kept = now.text().unwrap();
         assert!(kept.starts_with("c1+") && kept.matches('+').count() == 2, "{kept}");
-        assert_eq!(now.is(&kept), Some(true));
-        assert_eq!(of(Ok(&sound), Ok(&lost)).is(&kept), None);
-        assert_eq!(of(away(), Ok(&sound)).is(&kept), None);
-        assert_eq!(of(away(), Ok(&sound)).untold(), "node1: it can't be asked");
+        assert_eq!(now.matches_record(&kept), Some(true));
+        assert_eq!(of(Ok(&sound), Ok(&lost)).matches_record(&kept), None);
+        assert_eq!(of(away(), Ok(&sound)).matches_record(&kept), None);
+        assert_eq!(of(away(), Ok(&sound)).unknown_reasons(), "node1: it can't be asked");
         assert!(of(away(), Ok(&sound)).text().unwrap_err().contains("node1: it can't be asked"));
         // One node that differs is enough, whatever the state of the other one.
-        assert_eq!(of(away(), Ok(&other)).is(&kept), Some(false));
+        assert_eq!(of(away(), Ok(&other)).matches_record(&kept), Some(false));
         assert!(now.difference(&of(Ok(&other), Ok(&sound)).text().unwrap()).starts_with("SBD's settings"));
         // An old record without SBD; and pairs without SBD, for which nothing has changed.
-        assert_eq!(now.is("c1"), Some(false));
+        assert_eq!(now.matches_record("c1"), Some(false));
         assert!(
             now.difference("c1").contains("not part of the last proof") && now.difference("c2").contains("changed")
         );
         let without = Configuration::new("c1".into(), "i1", ["node1", "node2"], None);
-        assert_eq!((without.text(), without.is("c1"), without.is("c2")), (Ok("c1".into()), Some(true), Some(false)));
+        assert_eq!(
+            (without.text(), without.matches_record("c1"), without.matches_record("c2")),
+            (Ok("c1".into()), Some(true), Some(false))
+        );
     }
 
     #[test]
@@ -251,11 +254,11 @@ mod tests {
 
     #[test]
     fn sbd_takes_part_as_a_device_or_through_the_watchdog_alone() {
-        let without = by_sbd(CIB);
+        let without = uses_sbd(CIB);
         let levels = CIB.replace("external/ipmi", "fence_sbd");
         let alone = CIB.replace("cluster-delay", "stonith-watchdog-timeout");
-        assert_eq!((without, by_sbd(&levels), by_sbd(&alone)), (false, true, true));
-        assert!(!by_sbd(&alone.replace("60s\"/></cluster", "0\"/></cluster")));
+        assert_eq!((without, uses_sbd(&levels), uses_sbd(&alone)), (false, true, true));
+        assert!(!uses_sbd(&alone.replace("60s\"/></cluster", "0\"/></cluster")));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::redfish;
-use super::sbd::short;
+use super::sbd::short_hash;
 use crate::answers::{Answers, FencingMethod};
 use crate::node::{At, Cmd, Output};
 
@@ -45,14 +45,14 @@ pub fn queries(answers: &Answers, victim: At) -> Vec<Query> {
         let level = if matches!(method, FencingMethod::Levels { .. }) { format!("{number}-") } else { String::new() };
         Some(Query { device: format!("fence-{level}{name}"), argv, input })
     };
-    (1..).zip(method.single()).filter_map(query).collect()
+    (1..).zip(method.individual_methods()).filter_map(query).collect()
 }
 
 /// A hash of the machine identity that the BMC reports; `None` if the BMC reports none.
 pub fn machine(output: &Output) -> Option<String> {
     let text = output.text();
     let is_set = |id: &&str| id.contains(|c: char| !"0fF- ".contains(c));
-    text.lines().find_map(|line| line.strip_prefix("id ")).filter(is_set).map(short)
+    text.lines().find_map(|line| line.strip_prefix("id ")).filter(is_set).map(short_hash)
 }
 
 /// Whether the login has the right to switch the power.

@@ -12,7 +12,7 @@ pub enum Login {
     /// The BMC reports the power state.
     Works,
     /// The login works, but the user has full rights on the BMC; OPERATOR would be enough.
-    HasMore,
+    Overprivileged,
     /// The node can't test the login yet, because the named package is missing.
     NotTried(&'static str),
     /// The login fails. Contains the problem and the remedy.
@@ -30,14 +30,14 @@ pub fn read(address: &str, user: &str, password: &str, privilege: &str, device: 
 }
 
 /// Interprets the output of [`read`]; `node` is the machine to which the BMC at `address` belongs.
-pub fn judge(output: &Output, address: &str, user: &str, node: &str) -> Login {
+pub fn evaluate(output: &Output, address: &str, user: &str, node: &str) -> Login {
     const REACH: &str = "check that the BMC has this address, that IPMI over LAN is enabled in it, and that this node can reach its network";
     let line = output.line();
     let bmc = format!("the BMC of {node} ({address})");
     let (word, rest) = line.split_once(' ').unwrap_or((&line, ""));
     let (what, next) = match word {
-        _ if output.code == Output::LATE => (format!("{bmc} did not answer within a minute"), REACH),
-        "ok" if rest == "ADMINISTRATOR" => return Login::HasMore,
+        _ if output.code == Output::TIMED_OUT => (format!("{bmc} did not answer within a minute"), REACH),
+        "ok" if rest == "ADMINISTRATOR" => return Login::Overprivileged,
         "ok" | "trusted" => return Login::Works,
         "missing" | "" => return Login::NotTried("ipmitool"),
         "password" => (
@@ -95,7 +95,7 @@ mod tests {
     #[test]
     fn each_answer_has_its_message() {
         let of =
-            |text: &str| judge(&Output { stdout: text.into(), ..Output::default() }, "192.0.2.12", "admin", "node2");
+            |text: &str| evaluate(&Output { stdout: text.into(), ..Output::default() }, "192.0.2.12", "admin", "node2");
         assert_eq!(
             (of("ok\n"), of("trusted\n"), of("missing\n")),
             (Login::Works, Login::Works, Login::NotTried("ipmitool"))
@@ -127,7 +127,7 @@ mod tests {
         std::fs::set_permissions(&tool, std::os::unix::fs::PermissionsExt::from_mode(0o755)).expect("set");
         let mut cmd = read("192.0.2.12", "fence", "p", privilege, device);
         cmd.argv[2] = format!("PATH={}:$PATH\n{}", folder.path().display(), cmd.argv[2]);
-        judge(&Local::new().exec(&cmd).expect("an output"), "192.0.2.12", "fence", "node2")
+        evaluate(&Local::new().exec(&cmd).expect("an output"), "192.0.2.12", "fence", "node2")
     }
 
     #[test]
@@ -169,8 +169,8 @@ mod tests {
         let Login::Fails(what, next) = said(refused, "OPERATOR", "", "") else { panic!("not told") };
         assert!(what.contains("that is enough") && next.contains("`privilege: OPERATOR`"), "{what}; {next}");
         assert_eq!(said(refused, "OPERATOR", "OPERATOR", ""), Login::Works);
-        assert_eq!(said(refused, "OPERATOR ADMINISTRATOR", "OPERATOR", ""), Login::HasMore);
-        assert_eq!(said(refused, "OPERATOR ADMINISTRATOR", "", ""), Login::HasMore);
+        assert_eq!(said(refused, "OPERATOR ADMINISTRATOR", "OPERATOR", ""), Login::Overprivileged);
+        assert_eq!(said(refused, "OPERATOR ADMINISTRATOR", "", ""), Login::Overprivileged);
         // The test requests no higher privilege level than the fencing device will use.
         assert_eq!(said(refused, "OPERATOR ADMINISTRATOR", "OPERATOR", "fence-node2"), Login::Works);
     }

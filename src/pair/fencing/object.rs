@@ -12,7 +12,7 @@ pub const WATCHDOG: &str = "watchdog";
 
 /// A fencing device or a level in a CIB.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Object {
+pub struct FencingObject {
     pub id: String,
     /// Description for messages: `fencing device stonith-ssh (external/ssh)`.
     pub words: String,
@@ -50,7 +50,7 @@ pub fn ids(method: &FencingMethod, nodes: [&str; 2]) -> Vec<String> {
 
 /// The id of the device that delays fencing of the first node, if the delay can be derived from the time that a device
 /// takes.
-pub fn delayed(method: &FencingMethod, first: &str) -> Option<String> {
+pub fn delayed_device_id(method: &FencingMethod, first: &str) -> Option<String> {
     match method {
         FencingMethod::Ipmi { .. } | FencingMethod::Agent { .. } => Some(format!("fence-{first}")),
         FencingMethod::Levels { .. } if method.watchdog().is_none() => Some(format!("fence-1-{first}")),
@@ -71,7 +71,7 @@ pub fn is_ours(id: &str, nodes: [&str; 2]) -> bool {
 ///
 /// # Errors
 /// When `xml` is not XML, with a message for the user.
-pub fn objects(xml: &str) -> Result<Vec<Object>, String> {
+pub fn objects(xml: &str) -> Result<Vec<FencingObject>, String> {
     let document = Document::parse(xml).map_err(|error| format!("cibadmin printed no XML: {error}"))?;
     let all: Vec<Node<'_, '_>> = document.root_element().descendants().filter(Node::is_element).collect();
     let levels = all.iter().filter(|node| node.has_tag_name("fencing-level")).map(|node| level(*node));
@@ -81,15 +81,15 @@ pub fn objects(xml: &str) -> Result<Vec<Object>, String> {
 }
 
 /// The objects that are not in `wanted`.
-pub fn beside<'a>(objects: &'a [Object], wanted: &[String]) -> Vec<&'a Object> {
+pub fn unwanted<'a>(objects: &'a [FencingObject], wanted: &[String]) -> Vec<&'a FencingObject> {
     objects.iter().filter(|object| !wanted.contains(&object.id)).collect()
 }
 
-fn level(node: Node<'_, '_>) -> Object {
+fn level(node: Node<'_, '_>) -> FencingObject {
     let text = |name: &str| node.attribute(name).unwrap_or_default().to_owned();
     let target = ["target", "target-pattern", "target-value"].into_iter().find_map(|name| node.attribute(name));
     let target = target.unwrap_or("a node");
-    Object {
+    FencingObject {
         id: text("id"),
         words: format!("fencing level {} ({target}: {})", text("id"), text("devices")),
         does: format!("as long as {target} has fencing levels, only the devices named in them can fence it"),
@@ -97,7 +97,7 @@ fn level(node: Node<'_, '_>) -> Object {
     }
 }
 
-fn device(node: Node<'_, '_>, all: &[Node<'_, '_>]) -> Object {
+fn device(node: Node<'_, '_>, all: &[Node<'_, '_>]) -> FencingObject {
     let id = node.attribute("id").unwrap_or_default();
     let agent = node.attribute("type").unwrap_or_default();
     // A clone or a group can't be empty, so it is removed together with its last member.
@@ -124,7 +124,7 @@ fn device(node: Node<'_, '_>, all: &[Node<'_, '_>]) -> Object {
     let element = |node: Node<'_, '_>| removal(node.tag_name().name(), node.attribute("id").unwrap_or_default());
     let mut removal: Vec<String> = all.iter().filter(about).map(|constraint| element(*constraint)).collect();
     removal.push(element(top));
-    Object {
+    FencingObject {
         id: id.to_owned(),
         words: format!("fencing device {id} ({agent})"),
         does: if agent == "external/ssh" {
@@ -156,10 +156,10 @@ pub(crate) mod tests {
         )
     }
 
-    fn left(xml: &str, wanted: &[&str]) -> Vec<Object> {
+    fn left(xml: &str, wanted: &[&str]) -> Vec<FencingObject> {
         let wanted: Vec<String> = wanted.iter().map(|id| (*id).to_owned()).collect();
         let objects = objects(xml).unwrap();
-        beside(&objects, &wanted).into_iter().cloned().collect()
+        unwanted(&objects, &wanted).into_iter().cloned().collect()
     }
 
     #[test]

@@ -65,7 +65,7 @@ pub fn is_service(output: &Output) -> bool {
 impl<'a> Bmc<'a> {
     /// The Redfish BMCs that switch a node off.
     pub fn of(method: &'a FencingMethod, at: At) -> impl Iterator<Item = Self> {
-        method.single().iter().filter_map(move |level| match level {
+        method.individual_methods().iter().filter_map(move |level| match level {
             FencingMethod::Agent { name, nodes } if name == AGENT => Some(Self(&nodes[at])),
             _ => None,
         })
@@ -110,7 +110,7 @@ impl<'a> Bmc<'a> {
     }
 
     /// Interprets the output of [`Self::read`]; `node` is the machine to which the BMC belongs.
-    pub fn judge(self, output: &Output, node: &str) -> Login {
+    pub fn evaluate(self, output: &Output, node: &str) -> Login {
         let (bmc, user, (status, body)) =
             (format!("the BMC of {node} ({})", self.address()), self.user(), reply(output));
         let systems: Vec<&str> =
@@ -179,7 +179,7 @@ mod tests {
         let parameters = [("ipaddr", "192.0.2.9:8443"), ("login", "fence"), ("passwd", "hidden-word")];
         let parameters = parameters.map(|(name, value)| (name.to_owned(), Secret::new(value)));
         let bmc = Bmc(&parameters);
-        let judge = |text: &str| bmc.judge(&Output { stdout: text.into(), ..Output::default() }, "node2");
+        let judge = |text: &str| bmc.evaluate(&Output { stdout: text.into(), ..Output::default() }, "node2");
         assert_eq!(
             [judge("200\n{\"Members\": [{\"@odata.id\": \"/a\"}]}"), judge("")],
             [Login::Works, Login::NotTried("python3")]

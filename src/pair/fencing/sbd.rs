@@ -11,7 +11,7 @@ use crate::node::{Cmd, Output};
 
 /// A script fragment with the function `softdog`.
 pub const SOFTDOG: &str = include_str!("softdog.sh");
-const LOOK: &str = include_str!("sbd.sh");
+const QUERY: &str = include_str!("sbd.sh");
 
 /// SBD on one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -50,9 +50,9 @@ pub enum Header {
     /// SBD's header, with the field names of `sbd dump`.
     Read(BTreeMap<String, String>),
     /// The disk can be read, but has no SBD header.
-    Gone,
+    Missing,
     /// The disk can't be read.
-    Lost,
+    Unreadable,
 }
 
 /// The slot on the disk in which a node receives messages.
@@ -68,7 +68,7 @@ pub struct Slot {
 
 impl Slot {
     /// Whether the pending message prevents SBD from starting, if SBD is set to start only after a clean stop (`-S 1` of sbd(8)).
-    pub fn waits(&self) -> bool {
+    pub fn blocks_start(&self) -> bool {
         !["clear", "exit"].contains(&self.message.as_str())
     }
 }
@@ -78,7 +78,7 @@ impl Disk {
     pub fn field(&self, name: &str) -> Option<&str> {
         match &self.header {
             Header::Read(fields) => fields.get(name).map(String::as_str),
-            Header::Gone | Header::Lost => None,
+            Header::Missing | Header::Unreadable => None,
         }
     }
 }
@@ -105,22 +105,22 @@ impl Sbd {
                 Header::Read(fields) => {
                     facts.extend(fields.iter().map(|(name, value)| format!("disk {} {name}={value}", disk.path)));
                 }
-                Header::Gone => facts.push(format!("disk {} has no header", disk.path)),
-                Header::Lost => return Err(format!("{} can't be read", disk.path)),
+                Header::Missing => facts.push(format!("disk {} has no header", disk.path)),
+                Header::Unreadable => return Err(format!("{} can't be read", disk.path)),
             }
         }
-        Ok(short(&format!("{salt}\n{}", facts.join("\n"))))
+        Ok(short_hash(&format!("{salt}\n{}", facts.join("\n"))))
     }
 }
 
 /// The first eight bytes of a text's hash.
-pub(super) fn short(text: &str) -> String {
+pub(super) fn short_hash(text: &str) -> String {
     Sha256::digest(text).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// The query whose output [`parse`] parses.
-pub fn look() -> Cmd {
-    Cmd::read_sh(&format!("{SOFTDOG}{LOOK}"), [] as [&str; 0])
+pub fn query() -> Cmd {
+    Cmd::read_sh(&format!("{SOFTDOG}{QUERY}"), [] as [&str; 0])
 }
 
 /// Parses the output of [`look`].
@@ -181,8 +181,8 @@ fn of_disk(disk: &mut Disk, word: &str, rest: &str) {
                 disk.slots.push(Slot { node, message, from: words.next().unwrap_or_default() });
             }
         }
-        ("gone", header) => *header = Header::Gone,
-        ("lost", header) => *header = Header::Lost,
+        ("gone", header) => *header = Header::Missing,
+        ("lost", header) => *header = Header::Unreadable,
         _ => {}
     }
 }

@@ -5,7 +5,7 @@ use roxmltree::{Document, Node};
 use super::{Guest, Need};
 
 /// Directories that libvirt manages itself on each node: it recreates the files that it has put there.
-const LIBVIRTS_OWN: [&str; 4] =
+const LIBVIRT_MANAGED_PATHS: [&str; 4] =
     ["/var/lib/libvirt/qemu/channel/", "/var/lib/libvirt/qemu/domain-", "/run/libvirt/", "/var/run/libvirt/"];
 
 pub(super) fn read(text: &str) -> Result<Guest, String> {
@@ -178,13 +178,13 @@ fn of_device(device: Node<'_, '_>, needs: &mut Vec<Need>) {
         "emulator" => needs.extend(file("emulator", content(device))),
         "disk" => of_disk(device, needs),
         "interface" => of_interface(device, kind, needs),
-        "hostdev" => needs.push(Need::Bound(format!("a {} device of the host", kind.to_uppercase()))),
+        "hostdev" => needs.push(Need::NodeBound(format!("a {} device of the host", kind.to_uppercase()))),
         "filesystem" => {
             let path = attribute(device, "source", "dir").unwrap_or("one of its own");
-            needs.push(Need::Bound(format!("a directory of the host ({path})")));
+            needs.push(Need::NodeBound(format!("a directory of the host ({path})")));
         }
         "tpm" => match child(device, "backend").and_then(|backend| backend.attribute("type")) {
-            Some("passthrough") => needs.push(Need::Bound("the host's own TPM".to_owned())),
+            Some("passthrough") => needs.push(Need::NodeBound("the host's own TPM".to_owned())),
             Some("external") => {}
             _ => needs.push(Need::Advice(
                 "the state of its TPM is not mirrored: when it starts on the other node, and after each stop unless the backend has persistent_state='yes', BitLocker and similar programs ask for their recovery key".to_owned(),
@@ -199,11 +199,11 @@ fn of_device(device: Node<'_, '_>, needs: &mut Vec<Need>) {
         "serial" | "parallel" | "console" | "channel" | "redirdev" | "smartcard" => {
             let sources = device.children().filter(|child| child.has_tag_name("source"));
             for source in sources {
-                let path = source.attribute("path").filter(|path| !LIBVIRTS_OWN.iter().any(|own| path.starts_with(own)));
+                let path = source.attribute("path").filter(|path| !LIBVIRT_MANAGED_PATHS.iter().any(|own| path.starts_with(own)));
                 needs.extend(path.filter(|_| kind != "pty").map(|path| {
                     let made = kind == "file" || (kind == "unix" && source.attribute("mode") != Some("connect"));
                     if made {
-                        Need::Made("output of a port", path.to_owned())
+                        Need::CreatedFile("output of a port", path.to_owned())
                     } else {
                         Need::File("port", path.to_owned())
                     }
@@ -235,7 +235,7 @@ fn of_disk(disk: Node<'_, '_>, needs: &mut Vec<Need>) {
             let volume = source.attribute("volume").unwrap_or("a volume");
             needs.push(Need::Data("disk", format!("{volume} of the storage pool {pool}")));
         } else if disk.attribute("type") == Some("nvme") {
-            needs.push(Need::Bound("an NVMe disk of the host".to_owned()));
+            needs.push(Need::NodeBound("an NVMe disk of the host".to_owned()));
         }
     }
 }
@@ -246,7 +246,7 @@ fn of_interface(card: Node<'_, '_>, kind: &str, needs: &mut Vec<Need>) {
         "bridge" => needs.push(Need::Bridge(source("bridge").unwrap_or_default())),
         "network" => needs.extend(source("network").map(Need::Network)),
         "direct" => needs.extend(source("dev").map(Need::Interface)),
-        "hostdev" => needs.push(Need::Bound("a network card of the host".to_owned())),
+        "hostdev" => needs.push(Need::NodeBound("a network card of the host".to_owned())),
         "vhostuser" => needs.extend(source("path").map(|path| Need::File("socket of a network card", path))),
         _ => {}
     }
@@ -286,7 +286,7 @@ mod tests {
     #[test]
     fn a_windows_guest_is_accepted() {
         let guest = read(WINDOWS).expect("a domain");
-        assert_eq!(guest.complaint("dc01", "/drbd0"), None);
+        assert_eq!(guest.problem("dc01", "/drbd0"), None);
         assert_eq!((guest.memory_mib, guest.macs.as_slice()), (Some(8192), &["52:54:00:aa:00:01".to_owned()][..]));
         assert_eq!(guest.uuid.as_deref(), Some("c0ffee00-0000-4000-8000-000000000002"));
         let data = |what, path: &str| Need::Data(what, path.to_owned());
@@ -315,7 +315,7 @@ mod tests {
         ] {
             let text = WINDOWS.replace(old, new);
             assert_ne!(text, WINDOWS);
-            let complaint = read(&text).expect("a domain").complaint("dc01", "/drbd0");
+            let complaint = read(&text).expect("a domain").problem("dc01", "/drbd0");
             assert!(complaint.is_some_and(|text| text.contains("is not below /drbd0")), "{new}");
         }
     }
@@ -329,13 +329,13 @@ mod tests {
             read(&text).expect("a domain").needs
         };
         let file = |what, path: &str| vec![Need::File(what, path.to_owned())];
-        assert_eq!(of("<hostdev type='pci'/>"), [Need::Bound("a PCI device of the host".to_owned())]);
+        assert_eq!(of("<hostdev type='pci'/>"), [Need::NodeBound("a PCI device of the host".to_owned())]);
         assert_eq!(of("<emulator>/usr/libexec/qemu-kvm</emulator>"), file("emulator", "/usr/libexec/qemu-kvm"));
         assert_eq!(of("<disk type='file' device='cdrom'><source file='/srv/a.iso'/></disk>"), file("CD", "/srv/a.iso"));
         assert_eq!(of("<serial type='dev'><source path='/dev/ttyS0'/></serial>"), file("port", "/dev/ttyS0"));
         assert_eq!(
             of("<serial type='file'><source path='/var/log/vm/a.log'/></serial>"),
-            [Need::Made("output of a port", "/var/log/vm/a.log".to_owned())]
+            [Need::CreatedFile("output of a port", "/var/log/vm/a.log".to_owned())]
         );
         assert_eq!(
             of("<interface type='network'><source network='default'/></interface>"),

@@ -94,25 +94,25 @@ impl Isolation<'_> {
 
     fn xl(&self, given: &Assignments) -> Result<String> {
         let Self { name, uuid, .. } = self;
-        let memory =
-            number(given.one("memory").or_else(|| given.one("maxmem"))).context("the configuration has no memory")?;
-        let one_of = |key: &str, words: &[&str]| given.one(key).filter(|value| words.contains(value));
+        let memory = number(given.first("memory").or_else(|| given.first("maxmem")))
+            .context("the configuration has no memory")?;
+        let one_of = |key: &str, words: &[&str]| given.first(key).filter(|value| words.contains(value));
         let texts = [
             ("type", one_of("type", &["pv", "pvh", "hvm"]).or_else(|| one_of("builder", &["hvm"]))),
             ("firmware", one_of("firmware", &["bios", "uefi", "seabios", "ovmf", "pvgrub32", "pvgrub64"])),
             ("bios", one_of("bios", &["seabios", "ovmf"])),
             ("tsc_mode", one_of("tsc_mode", &["native"])),
-            ("bootloader", given.one("bootloader").filter(|path| path.ends_with("pygrub")).map(|_| PYGRUB)),
-            ("kernel", self.own(given.one("kernel"))),
-            ("ramdisk", self.own(given.one("ramdisk"))),
-            ("root", plain(given.one("root"))),
-            ("extra", plain(given.one("extra"))),
-            ("cmdline", plain(given.one("cmdline"))),
+            ("bootloader", given.first("bootloader").filter(|path| path.ends_with("pygrub")).map(|_| PYGRUB)),
+            ("kernel", self.own(given.first("kernel"))),
+            ("ramdisk", self.own(given.first("ramdisk"))),
+            ("root", plain(given.first("root"))),
+            ("extra", plain(given.first("extra"))),
+            ("cmdline", plain(given.first("cmdline"))),
         ];
         let texts: String =
             texts.into_iter().map(|(key, value)| with(value, |value| format!("{key} = \"{value}\"\n"))).collect();
         let numbers = ["vcpus", "viridian", "localtime"]
-            .map(|key| with(number(given.one(key)), |value| format!("{key} = {value}\n")))
+            .map(|key| with(number(given.first(key)), |value| format!("{key} = {value}\n")))
             .concat();
         let disk = |((_, path), letter): (&(&str, &str), char)| {
             format!("\"format=raw,vdev=xvd{letter},access=rw,target={path}\"")

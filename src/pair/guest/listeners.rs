@@ -156,12 +156,12 @@ fn is_on(value: Option<&str>) -> bool {
 
 /// An HVM guest has VNC unless it is switched off (xl.cfg(5)).
 fn has_xl_vnc(given: &Assignments) -> bool {
-    let is_hvm = [given.one("type"), given.one("builder")].contains(&Some("hvm"));
-    is_on(given.one("vnc").or(is_hvm.then_some("1")))
+    let is_hvm = [given.first("type"), given.first("builder")].contains(&Some("hvm"));
+    is_on(given.first("vnc").or(is_hvm.then_some("1")))
 }
 
 fn has_xl_screen(given: &Assignments) -> bool {
-    has_xl_vnc(given) || is_on(given.one("spice")) || is_on(given.one("sdl")) || !given.all("vfb").is_empty()
+    has_xl_vnc(given) || is_on(given.first("spice")) || is_on(given.first("sdl")) || !given.all("vfb").is_empty()
 }
 
 /// QEMU's notations: `tcp:HOST:PORT,server`, `telnet:` and `websocket:` alike, and `udp:`, which always receives.
@@ -180,12 +180,14 @@ fn close_in_xl(text: &str, scope: Scope, address: &str) -> String {
     };
     let mut lines = Vec::new();
     // xl can give SPICE no socket, so VNC takes its place.
-    let spice_password = given.one("spicepasswd").filter(|_| !is_on(given.one("spicedisable_ticketing")));
+    let spice_password = given.first("spicepasswd").filter(|_| !is_on(given.first("spicedisable_ticketing")));
     let replaced = [("spice", is_meant(spice_password)), ("sdl", scope == Scope::All)];
-    lines.extend(replaced.iter().filter(|(key, is)| *is && is_on(given.one(key))).map(|(key, _)| format!("{key} = 0")));
+    lines.extend(
+        replaced.iter().filter(|(key, is)| *is && is_on(given.first(key))).map(|(key, _)| format!("{key} = 0")),
+    );
     let gets_vnc = !lines.is_empty();
     lines.extend(gets_vnc.then(|| "vnc = 1".to_owned()));
-    if (gets_vnc || has_xl_vnc(&given) || !given.all("vnclisten").is_empty()) && is_meant(given.one("vncpasswd")) {
+    if (gets_vnc || has_xl_vnc(&given) || !given.all("vnclisten").is_empty()) && is_meant(given.first("vncpasswd")) {
         // With `vncunused`, xl passes a range of ports, which QEMU refuses for a socket.
         lines.push(format!("vnclisten = \"{address}\"\nvncdisplay = 0\nvncunused = 0"));
     }
@@ -298,9 +300,9 @@ mod tests {
             "type = 'hvm'\nvnc = 0\nspice = 1\nspicehost = '0.0.0.0'\nspicepasswd = 'x'\nspicedisable_ticketing = 1",
         ] {
             for new in [Scope::All, Scope::OpenScreens].map(|scope| closed_xl(text, scope)) {
-                let values = ["vnclisten", "vncdisplay", "vncunused"].map(|key| new.one(key));
+                let values = ["vnclisten", "vncdisplay", "vncunused"].map(|key| new.first(key));
                 assert_eq!(values, ["unix:/var/run/xen/vnc-web", "0", "0"].map(Some), "{text}");
-                assert!(has_xl_vnc(&new) && !is_on(new.one("spice")), "{text}");
+                assert!(has_xl_vnc(&new) && !is_on(new.first("spice")), "{text}");
             }
             assert_eq!(changes(Language::Xl, text).len(), 1, "{text}");
         }

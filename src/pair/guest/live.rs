@@ -14,14 +14,14 @@ pub enum Device {
     /// The disk on this block device.
     Disk(String),
     /// The network interface with this MAC address.
-    Card(String),
+    Interface(String),
 }
 
 impl Device {
     fn find<'a, 'i>(&self, domain: &'a Document<'i>) -> Option<Node<'a, 'i>> {
         devices(domain.root_element()).find(|node| match self {
             Self::Disk(path) => node.has_tag_name("disk") && attribute(*node, "source", "dev") == Some(path),
-            Self::Card(mac) => attribute(*node, "mac", "address") == Some(mac),
+            Self::Interface(mac) => attribute(*node, "mac", "address") == Some(mac),
         })
     }
 
@@ -38,16 +38,16 @@ impl Device {
 
     /// The path or MAC address that identifies the device in libvirt's live definition.
     pub fn id(&self) -> &str {
-        let (Self::Disk(id) | Self::Card(id)) = self;
+        let (Self::Disk(id) | Self::Interface(id)) = self;
         id
     }
 }
 
 /// The live definition of a running guest.
 #[derive(Debug, Clone)]
-pub struct Live(pub String);
+pub struct LiveDefinition(pub String);
 
-impl Live {
+impl LiveDefinition {
     /// The command that prints the live definition; prints nothing if the guest is not running on the node.
     pub fn read(vm: &str) -> Cmd {
         Cmd::read_sh(
@@ -89,8 +89,8 @@ mod tests {
 
     #[test]
     fn a_port_is_free_unless_a_pci_device_is_behind_it() {
-        assert_eq!(Live(DOMAIN.to_owned()).free_ports(), Some(vec![9, 11]));
-        assert_eq!(Live(DOMAIN.replace("pcie-root'", "pci-root'")).free_ports(), None);
+        assert_eq!(LiveDefinition(DOMAIN.to_owned()).free_ports(), Some(vec![9, 11]));
+        assert_eq!(LiveDefinition(DOMAIN.replace("pcie-root'", "pci-root'")).free_ports(), None);
     }
 
     #[test]
@@ -98,7 +98,7 @@ mod tests {
         let disk = |minor: u32| Device::Disk(format!("/dev/drbd{minor}"));
         assert_eq!([1, 1001, 100].map(|minor| disk(minor).is_fixed_in(DOMAIN)), [true, false, false]);
         assert_eq!(disk(16001).element(DOMAIN), None);
-        let card = Device::Card("02:00:00:00:00:01".to_owned()).element(DOMAIN);
+        let card = Device::Interface("02:00:00:00:00:01".to_owned()).element(DOMAIN);
         assert_eq!(card, Some("<interface><mac address='02:00:00:00:00:01'/></interface>"));
     }
 }

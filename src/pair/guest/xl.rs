@@ -20,7 +20,7 @@ const FILES: [(&str, &str); 13] = [
 ];
 
 /// Keys that pass a device or resource of the host through to the guest.
-const PARTS: [(&str, &str); 7] = [
+const PASSTHROUGH_KEYS: [(&str, &str); 7] = [
     ("pci", "a PCI device of the host"),
     ("usbdev", "a USB device of the host"),
     ("usbdevice", "a USB device of the host"),
@@ -33,7 +33,7 @@ const PARTS: [(&str, &str); 7] = [
 /// Parses a configuration. Parts that can't be parsed are skipped, because xl itself will report them.
 pub(super) fn read(text: &str) -> Guest {
     let given = Assignments::read(text);
-    let (all, one) = (|key: &str| given.all(key), |key: &str| given.one(key));
+    let (all, one) = (|key: &str| given.all(key), |key: &str| given.first(key));
     let mut needs = Vec::new();
     for (key, what) in FILES {
         needs.extend(one(key).filter(|path| path.starts_with('/')).map(|path| Need::File(what, path.to_owned())));
@@ -41,7 +41,7 @@ pub(super) fn read(text: &str) -> Guest {
     needs.extend(all("disk").iter().filter_map(|disk| of_disk(disk)));
     needs.extend(all("p9").iter().filter_map(|share| {
         let path = option(share, "path")?;
-        Some(Need::Bound(format!("a directory of the host ({path})")))
+        Some(Need::NodeBound(format!("a directory of the host ({path})")))
     }));
     let mut macs = Vec::new();
     for card in all("vif") {
@@ -54,13 +54,13 @@ pub(super) fn read(text: &str) -> Guest {
             needs.push(Need::Bridge(bridge.split(vlans).next().unwrap_or_default().to_owned()));
         }
     }
-    for (key, what) in PARTS {
+    for (key, what) in PASSTHROUGH_KEYS {
         let parts = all(key).iter().filter(|part| key != "usbdevice" || part.starts_with("host:"));
-        needs.extend(parts.filter(|part| !part.is_empty()).map(|part| Need::Bound(format!("{what} ({part})"))));
+        needs.extend(parts.filter(|part| !part.is_empty()).map(|part| Need::NodeBound(format!("{what} ({part})"))));
     }
     for port in all("serial") {
         if let Some(path) = port.strip_prefix("file:").or_else(|| port.strip_prefix("pipe:")) {
-            needs.push(Need::Made("output of a serial port", path.to_owned()));
+            needs.push(Need::CreatedFile("output of a serial port", path.to_owned()));
         } else if port.starts_with("/dev/") {
             needs.push(Need::File("serial port", port.clone()));
         }
@@ -139,7 +139,7 @@ impl Assignments {
     }
 
     /// The first value of a key, unless that value is empty.
-    pub(super) fn one(&self, key: &str) -> Option<&str> {
+    pub(super) fn first(&self, key: &str) -> Option<&str> {
         self.all(key).first().map(String::as_str).filter(|value| !value.is_empty())
     }
 
@@ -220,7 +220,7 @@ mod tests {
     use super::*;
 
     fn complaint(text: &str) -> Option<String> {
-        read(text).complaint("vm02", "/drbd0")
+        read(text).problem("vm02", "/drbd0")
     }
 
     #[test]
@@ -277,8 +277,8 @@ mod tests {
                 file("CD", "/srv/iso/debian.iso"),
                 Need::Bridge("br7".to_owned()),
                 Need::Bridge(String::new()),
-                Need::Bound("a PCI device of the host (03:00.0)".to_owned()),
-                Need::Made("output of a serial port", "/var/log/vm.log".to_owned()),
+                Need::NodeBound("a PCI device of the host (03:00.0)".to_owned()),
+                Need::CreatedFile("output of a serial port", "/var/log/vm.log".to_owned()),
                 Need::Address("192.0.2.1".to_owned()),
             ]
         );

@@ -14,7 +14,7 @@ pub fn read(path: &str, disk: &DiskSource) -> Option<Cmd> {
 }
 
 /// Evaluates the output of [`read`]. The error explains why the image can't be copied.
-pub fn judge(path: &str, output: &Output) -> Result<(), Problem> {
+pub fn evaluate(path: &str, output: &Output) -> Result<(), Problem> {
     if !output.ok() {
         let errors = output.errors();
         let why = errors.lines().next().unwrap_or("qemu-img check finds errors").trim_start_matches("qemu-img: ");

@@ -5,11 +5,11 @@
 use super::{DiskSource, File, Format, Problem, READ, signature};
 use crate::answers::{DiskFormat, Machine, Origin, Vm};
 use crate::node::Cmd;
-use crate::pair::guest::taken;
+use crate::pair::guest::imported;
 
 /// How the file of a disk is read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Reading {
+pub struct ReadOptions {
     /// If `None`, a block device is treated as raw, and a file's format is detected from its content.
     pub format: Option<DiskFormat>,
     /// The image is stored on a node, and is not a copy of a download or of a file on this machine.
@@ -18,11 +18,11 @@ pub struct Reading {
     pub other_files: bool,
 }
 
-impl Reading {
+impl ReadOptions {
     /// The options for one disk of a VM. Without `format` in the answers file, the format that the guest's own
     /// configuration declares for this path applies.
     pub fn of(vm: &Vm, origin: &Origin) -> Self {
-        let declared = || taken::declared_format(&vm.definition()?.text, &origin.path);
+        let declared = || imported::declared_format(&vm.definition()?.text, &origin.path);
         Self {
             format: origin.format.or_else(declared),
             on_node: origin.machine != Machine::Here,
@@ -31,13 +31,13 @@ impl Reading {
     }
 
     /// The format, as an argument for the scripts.
-    pub fn word(self) -> &'static str {
-        self.format.map_or("default", DiskFormat::word)
+    pub fn format_argument(self) -> &'static str {
+        self.format.map_or("default", DiskFormat::keyword)
     }
 
     /// The query whose output [`File::parse`] parses.
     pub fn read(self, path: &str) -> Cmd {
-        Cmd::read_sh(READ, [path, self.word()])
+        Cmd::read_sh(READ, [path, self.format_argument()])
     }
 
     /// The disk in a file, if it may be copied.
@@ -81,7 +81,7 @@ impl File {
     /// The format whose signature the file has, if the file is nevertheless treated as a raw disk.
     pub fn resembles(&self) -> Option<&'static str> {
         match signature(&self.head).filter(|_| self.raw)? {
-            Format::Disk(name, _) | Format::Packed(name, _) | Format::Archive(name, ..) => Some(name),
+            Format::Disk(name, _) | Format::Compressed(name, _) | Format::Archive(name, ..) => Some(name),
             Format::Cd | Format::Other(_) => None,
         }
     }
@@ -96,16 +96,17 @@ mod tests {
     use crate::answers::{Secret, load};
 
     /// How the disk with these keys is read, if its guest's configuration has /dev/vg/raw and /dev/vg/qcow2.
-    fn reading(keys: &str) -> Option<Reading> {
+    fn reading(keys: &str) -> Option<ReadOptions> {
         let text = format!(
             "cluster: office\nnodes:\n  - {{ name: a, ssh: local, address: 10.0.0.1 }}\n  - {{ name: b, ssh: root@b, address: 10.0.0.2 }}\n\
              storage: {{ device: /dev/sda3, layout: ocfs2 }}\nhypervisor: {{ kind: xen }}\nfencing: {{ method: ssh }}\nvms:\n  - {{ name: web, definition: web.cfg, {keys} }}\n"
         );
         let definition = Secret::new("disk = [ 'phy:/dev/vg/raw,xvda,w', '/dev/vg/qcow2,qcow2,xvdb,w' ]");
         let beside = BTreeMap::from([("web.cfg".to_owned(), definition)]);
-        let answers = load::unwritten(&text, Path::new("hapair.yaml"), Path::new("."), &beside).ok()?.answers;
+        let answers =
+            load::with_unsaved_secrets(&text, Path::new("hapair.yaml"), Path::new("."), &beside).ok()?.answers;
         let vm = &answers.vms[0];
-        Some(Reading::of(vm, vm.disks()[0].image.origin()?))
+        Some(ReadOptions::of(vm, vm.disks()[0].image.origin()?))
     }
 
     #[test]
@@ -116,7 +117,7 @@ mod tests {
             ("from: 'a:/dev/vg/raw', format: auto", "auto"),
             ("from: 'a:/srv/web.img'", "default"),
         ] {
-            assert_eq!(reading(keys).map(Reading::word), Some(word), "{keys}");
+            assert_eq!(reading(keys).map(ReadOptions::format_argument), Some(word), "{keys}");
         }
         assert!(reading("from: 'b:/srv/web.img', other_files: true").is_some_and(|it| it.other_files));
         for keys in [

@@ -131,7 +131,7 @@ fn qemu_img_finds_damage() {
     let inspected = |name: &str| {
         let path = folder.path().join(name).display().to_string();
         let command = inspection::read(&path, &read(folder.path(), name).expect(name)).expect("a read");
-        inspection::judge(&path, &Local::new().exec(&command).expect("an output")).map_err(|(what, _)| what)
+        inspection::evaluate(&path, &Local::new().exec(&command).expect("an output")).map_err(|(what, _)| what)
     };
     assert_eq!(inspected("base.vmdk"), Ok(()));
     for name in ["short.vmdk", "snapshot.vmdk"] {

@@ -7,7 +7,7 @@ use crate::node::{Cmd, Output};
 
 /// Usage of a thin pool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct Room {
+pub struct PoolUsage {
     /// Usage by the VMs' disks and their snapshots, in percent.
     pub data: u64,
     /// Usage of the pool's metadata volume, in percent.
@@ -23,7 +23,7 @@ pub fn read() -> Cmd {
 }
 
 /// Parses the status line of a thin pool: `0 3072000 thin-pool 1 10/4096 120/24000 - rw ...` (the kernel's thin-provisioning.txt).
-pub fn parse(output: &Output) -> Option<Room> {
+pub fn parse(output: &Output) -> Option<PoolUsage> {
     let text = output.text();
     let mut words = text.split_whitespace().skip_while(|word| *word != "thin-pool").skip(2);
     let mut percent = || {
@@ -33,7 +33,7 @@ pub fn parse(output: &Output) -> Option<Room> {
     };
     let metadata = percent()?;
     let data = percent()?;
-    Some(Room { data, metadata, read_only: words.any(|word| word == "ro") })
+    Some(PoolUsage { data, metadata, read_only: words.any(|word| word == "ro") })
 }
 
 /// The used and total bytes of pool data, from the output of [`read`].

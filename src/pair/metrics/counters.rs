@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Usage, real};
+use super::{Usage, to_f64};
 
 /// The command that prints libvirt's counters for all running guests, without waiting for a busy guest.
 pub const DOMSTATS: [&str; 12] = [
@@ -43,10 +43,10 @@ impl Counters {
         let is_same = self.cpu >= earlier.cpu;
         // Only the sum over all devices is known, and the sum drops if a device was removed.
         let rate =
-            |it: usize| real(self.bytes[it].saturating_sub(if is_same { earlier.bytes[it] } else { 0 })) / seconds;
+            |it: usize| to_f64(self.bytes[it].saturating_sub(if is_same { earlier.bytes[it] } else { 0 })) / seconds;
         let cpu = (self.cpu - if is_same { earlier.cpu } else { 0.0 }) / seconds;
         let [read, written, received, sent] = [0, 1, 2, 3].map(rate);
-        Some(Usage { cpu: cpu.min(1.0), memory: real(self.memory), read, written, received, sent })
+        Some(Usage { cpu: cpu.min(1.0), memory: to_f64(self.memory), read, written, received, sent })
     }
 
     /// The counters of a guest that was not running at this uptime.
@@ -71,7 +71,7 @@ pub fn of_guests(text: &str, uptime: f64) -> BTreeMap<String, Option<Counters>> 
             let [received, sent] = [".rx.bytes", ".tx.bytes"].map(|end| all("net.", end).unwrap_or(0));
             Some(Counters {
                 uptime,
-                cpu: real(all("cpu.time", "")?) / 1e9 / real(all("vcpu.current", "")?.max(1)),
+                cpu: to_f64(all("cpu.time", "")?) / 1e9 / to_f64(all("vcpu.current", "")?.max(1)),
                 memory: all("balloon.rss", "").map_or(most, |held| held.min(most)).saturating_mul(1024),
                 bytes: [all("block.", ".rd.bytes")?, all("block.", ".wr.bytes")?, received, sent],
             })
@@ -100,7 +100,7 @@ pub fn of_node(root: &Path) -> Option<Counters> {
     let [received, sent] = ["statistics/rx_bytes", "statistics/tx_bytes"].map(|file| sum("sys/class/net", file, 0));
     Some(Counters {
         uptime: read("proc/uptime".as_ref())?.split(' ').next()?.parse().ok()?,
-        cpu: real(busy) / 100.0 / real(processors as u64),
+        cpu: to_f64(busy) / 100.0 / to_f64(processors as u64),
         memory: kib("MemTotal:")?.saturating_sub(kib("MemAvailable:")?) << 10,
         bytes: [sectors_read << 9, sectors_written << 9, received, sent],
     })

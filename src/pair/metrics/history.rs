@@ -9,7 +9,7 @@ use std::path::Path;
 
 use base64::Engine as _;
 
-use super::{real, whole};
+use super::{round_to_u64, to_f64};
 use crate::node::Cmd;
 
 /// The folder with the history files on each node. A file is named `node`, `pool` or `vm-NAME`.
@@ -101,8 +101,8 @@ impl History {
         let mut week = (1..=7 * DAY / span.seconds).rev();
         let (back, then) =
             week.find_map(|back| Some((back, self.slot(span, span.number(time - back * span.seconds))?.1[0])))?;
-        let days = real((back * span.seconds).unsigned_abs()) / real(DAY.unsigned_abs());
-        (days >= 1.0 && now > then).then(|| whole((limit - now) / (now - then) * days))
+        let days = to_f64((back * span.seconds).unsigned_abs()) / to_f64(DAY.unsigned_abs());
+        (days >= 1.0 && now > then).then(|| round_to_u64((limit - now) / (now - then) * days))
     }
 }
 
@@ -126,7 +126,7 @@ mod tests {
     const START: i64 = 20_000 * DAY;
 
     fn firsts(histories: &[History], span: Span, time: i64) -> Vec<Option<u64>> {
-        series(histories, span, time).into_iter().map(|values| values.map(|it| whole(it[0]))).collect()
+        series(histories, span, time).into_iter().map(|values| values.map(|it| round_to_u64(it[0]))).collect()
     }
 
     #[test]

@@ -7,7 +7,7 @@ use crate::answers::{Network, StaticAddress};
 const RESOLV_CONF: &str = "/etc/resolv.conf";
 
 /// Options that apply only to the `dhcp` method.
-const OF_DHCP: [&str; 5] = ["hostname", "leasehours", "leasetime", "vendor", "client"];
+const DHCP_OPTIONS: [&str; 5] = ["hostname", "leasehours", "leasetime", "vendor", "client"];
 
 impl Configuration {
     /// Whether the node has the wanted address permanently, on the interface or on a bridge that contains the
@@ -74,7 +74,7 @@ impl Configuration {
             (Err((what, _)), _) => Err(what),
         };
         let files = edited.map_err(|why| (format!("hapair does not give {name} its address: {why}"), yourself))?;
-        Ok(self.lasting(Manager::Ifupdown, files))
+        Ok(self.persistent_edit(Manager::Ifupdown, files))
     }
 
     /// The resolver settings written by the DHCP client, which some clients remove when they exit.
@@ -113,7 +113,9 @@ fn edit(node: &Configuration, wanted: &StaticAddress) -> Result<Files, String> {
                 ["allow-hotplug", only] if only == name => text.extend(options.map(|line| line.text)),
                 ["iface", own, "inet", "dhcp" | "manual"] if own == name => {
                     text.push_str(&new.take().ok_or_else(|| format!("{path} has a second stanza for {name}"))?);
-                    text.extend(options.filter(|line| !OF_DHCP.contains(&line.key().as_str())).map(|line| line.text));
+                    text.extend(
+                        options.filter(|line| !DHCP_OPTIONS.contains(&line.key().as_str())).map(|line| line.text),
+                    );
                 }
                 ["iface", own, ..] if own == name && head.words.get(2) != Some(&"inet6") => {
                     return Err(format!("{path} has `{}` in line {}", head.text.trim(), head.number));
@@ -145,7 +147,7 @@ mod tests {
     use base64::engine::general_purpose::STANDARD;
 
     use super::*;
-    use crate::node::scripted::says;
+    use crate::node::scripted::succeeds;
 
     const INSTALLED: &str = "source /etc/network/interfaces.d/*\n\nauto lo\niface lo inet loopback\n\n\
         # The primary network interface\nallow-hotplug eno1\niface eno1 inet dhcp\n\
@@ -153,7 +155,7 @@ mod tests {
     const LEASE: &str = "address 192.0.2.57\ndhcp 192.0.2.57\nresolver-file\nresolver search example.org\nresolver nameserver 192.0.2.1";
 
     fn edited(name: &str, file: &str, facts: &str) -> Result<Files, String> {
-        let output = says(format!("kind wired\nifupdown {MAIN}\nfile {} {MAIN}\n{facts}", STANDARD.encode(file)));
+        let output = succeeds(format!("kind wired\nifupdown {MAIN}\nfile {} {MAIN}\n{facts}", STANDARD.encode(file)));
         let gateway = (name == "eno1").then(|| [192, 0, 2, 1].into());
         let wanted = StaticAddress { interface: name.to_owned(), address: [192, 0, 2, 10].into(), prefix: 24, gateway };
         Configuration::parse(&output).edit_address(&wanted).map(|edit| edit.files).map_err(|(what, _)| what)
@@ -172,7 +174,7 @@ mod tests {
     fn a_static_address_counts_only_as_the_answers_have_it() {
         let gateway = Some([192, 0, 2, 1].into());
         let wanted = StaticAddress { interface: "eno1".into(), address: [192, 0, 2, 10].into(), prefix: 24, gateway };
-        let has = |facts: &str| Configuration::parse(&says(facts)).has_static(&wanted).map_err(|(what, _)| what);
+        let has = |facts: &str| Configuration::parse(&succeeds(facts)).has_static(&wanted).map_err(|(what, _)| what);
         assert_eq!(has("kind wired"), Ok(false));
         assert_eq!(has("permanent 192.0.2.10/24\ngateway 10.0.0.1\ngateway 192.0.2.1"), Ok(true));
         assert!(has("permanent 192.0.2.10/16\ngateway 192.0.2.1").unwrap_err().contains("/16, and not 192.0.2.10/24"));

@@ -3,7 +3,7 @@
 use crate::answers::{BondMode, Network};
 
 /// Link monitoring interval in milliseconds.
-pub(super) const MONITOR: u32 = 100;
+pub(super) const MONITOR_INTERVAL: u32 = 100;
 /// Milliseconds for which a restored link stays unused: a switch port may need 30 s before it forwards.
 pub(super) const UP_DELAY: u32 = 35_000;
 

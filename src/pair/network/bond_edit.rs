@@ -16,7 +16,7 @@ impl Configuration {
     /// configuration safely.
     pub fn edit_bond(&self, bond: &Bonding<'_>) -> Result<Edit, Problem> {
         let Bonding { name, first, .. } = *bond;
-        if let Some(what) = self.unfit_cards(bond) {
+        if let Some(what) = self.member_problem(bond) {
             return Err((
                 what,
                 "correct `bonds`: the first member may have addresses or a bridge, the others nothing".to_owned(),
@@ -37,10 +37,10 @@ impl Configuration {
             (.., Manager::Networkd) => networkd::edit_bond(self, bond),
             (.., Manager::Netplan) => netplan::edit_bond(self, bond),
         };
-        Ok(self.lasting(manager, edited.map_err(refuse)?))
+        Ok(self.persistent_edit(manager, edited.map_err(refuse)?))
     }
 
-    fn unfit_cards(&self, bond: &Bonding<'_>) -> Option<String> {
+    fn member_problem(&self, bond: &Bonding<'_>) -> Option<String> {
         let (links, bridge) = (self.all("link"), self.get("in-bridge").and(self.get("master")));
         let mut uppers = self.all("upper").into_iter().filter_map(|line| line.split_once(' '));
         let is_taken = |(card, upper): &(&str, &str)| {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::node::{At, Cmd, Lost, Output, Transport};
+use crate::node::{At, Cmd, Output, Transport, TransportError};
 
 /// Brings the interfaces up, because an interface that is down shows no carrier. Prints the interfaces that were down.
 const UP: &str = r#"for card; do
@@ -35,7 +35,7 @@ pub struct Cable {
 
 /// Probes the given interfaces of each machine, and restores their state afterwards. Direct cables are listed first.
 /// Fails if a machine does not answer.
-pub fn find(machines: [&dyn Transport; 2], cards: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {
+pub fn find(machines: [&dyn Transport; 2], cards: &[Vec<String>; 2]) -> Result<Vec<Cable>, TransportError> {
     let raised = At::both(|at| machines[at].exec(&Cmd::write_sh(UP, &cards[at])));
     let heard = At::both(|at| machines[at].exec(&Cmd::read_sh(PING, &cards[at]).timeout(Duration::from_secs(60))));
     let lowered = At::both(|at| machines[at].exec(&Cmd::write_sh(DOWN, raised[at].clone()?.text().lines())));
@@ -64,14 +64,14 @@ fn matched(outputs: &[Output; 2]) -> Vec<Cable> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::scripted::says;
+    use crate::node::scripted::succeeds;
 
     #[test]
     fn a_direct_cable_comes_before_a_switch_and_a_cable_to_elsewhere_is_none() {
-        let first = says(
+        let first = succeeds(
             "eno2 fe80::12 fe80::12 fe80::22 fe80::99\neno3 fe80::13 fe80::13 fe80::23\neno4 fe80::14 fe80::14 fe80::98\n",
         );
-        let second = says("eth1 fe80::22 fe80::22 fe80::12\neth2 fe80::23 fe80::23\neth3 fe80::24 \n");
+        let second = succeeds("eth1 fe80::22 fe80::22 fe80::12\neth2 fe80::23 fe80::23\neth3 fe80::24 \n");
         let cable = |cards: [&str; 2], others| Cable { cards: cards.map(str::to_owned), others };
         assert_eq!(matched(&[first, second]), [cable(["eno3", "eth2"], 0), cable(["eno2", "eth1"], 1)]);
     }

@@ -1,7 +1,7 @@
 //! Classifies how a command in interfaces(5), such as `post-up`, is affected when a port joins a bridge.
 
 /// Commands that configure the interface itself.
-const OF_LINK: [&[&str]; 6] = [
+const LINK_COMMANDS: [&[&str]; 6] = [
     &["ethtool"],
     &["mii-tool"],
     &["ip", "link", "add"],
@@ -10,7 +10,7 @@ const OF_LINK: [&[&str]; 6] = [
     &["ip", "l", "set"],
 ];
 /// Commands that need the address.
-const OF_ROUTE: [&[&str]; 6] =
+const ROUTE_COMMANDS: [&[&str]; 6] =
     [&["route"], &["ip", "route"], &["ip", "ro"], &["ip", "r"], &["ip", "rule"], &["ip", "ru"]];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,16 +27,17 @@ impl Hook {
     /// Classifies a command. `is_own` means that `$IFACE` refers to `port`.
     pub(super) fn of(words: &[&str], port: &str, is_own: bool) -> Self {
         let text = words.join(" ");
-        let names_port = places(&text, port).next().is_some() || is_own && text.contains("IFACE");
+        let names_port = occurrences(&text, port).next().is_some() || is_own && text.contains("IFACE");
         let commands: Vec<Vec<&str>> = text.split([';', '&', '|']).map(program).collect();
         let all = |test: &dyn Fn(&[&str]) -> bool| {
             commands.iter().all(|command| matches!(command[..], [] | ["true" | ":"]) || test(command))
         };
         let is_among = |starts: &[&[&str]], command: &[&str]| starts.iter().any(|start| command.starts_with(start));
         let is_of_link = |command: &[&str]| {
-            is_among(&OF_LINK, command) || matches!(command, ["ifconfig", _, "up" | "down" | "promisc" | "0.0.0.0", ..])
+            is_among(&LINK_COMMANDS, command)
+                || matches!(command, ["ifconfig", _, "up" | "down" | "promisc" | "0.0.0.0", ..])
         };
-        if all(&|command| is_among(&OF_ROUTE, command)) {
+        if all(&|command| is_among(&ROUTE_COMMANDS, command)) {
             Self::Route { names_port }
         } else if !names_port || all(&is_of_link) {
             Self::Unaffected
@@ -56,7 +57,7 @@ fn program(command: &str) -> Vec<&str> {
 }
 
 /// The offsets at which `name` occurs in `text`, other than as part of a longer name such as a VLAN's.
-fn places<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = usize> + 'a {
+fn occurrences<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = usize> + 'a {
     let continues = |c: char| c.is_ascii_alphanumeric() || "_-".contains(c);
     text.match_indices(name).map(|(at, _)| at).filter(move |at| {
         let rest = &text[at + name.len()..];
@@ -68,7 +69,7 @@ fn places<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = usize> + 'a 
 /// The line with the bridge in the place of the port.
 pub(super) fn renamed(line: &str, port: &str, bridge: &str) -> String {
     let (mut text, mut done) = (String::new(), 0);
-    for at in places(line, port) {
+    for at in occurrences(line, port) {
         text.extend([&line[done..at], bridge]);
         done = at + port.len();
     }

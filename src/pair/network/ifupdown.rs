@@ -1,6 +1,6 @@
 //! Adds a bridge or a bond to interfaces(5). Comments and all other stanzas are preserved.
 
-use super::bond::{Bonding, MONITOR, UP_DELAY};
+use super::bond::{Bonding, MONITOR_INTERVAL, UP_DELAY};
 use super::hook::Hook;
 use super::{Configuration, Files, Vlan, appended};
 use crate::answers::{BondMode, Network};
@@ -8,7 +8,7 @@ use crate::answers::{BondMode, Network};
 pub(super) const MAIN: &str = "/etc/network/interfaces";
 
 /// Options that move to the bridge together with the address, in addition to `dns-*`.
-const MOVED: &[&str] = &[
+const BRIDGE_OPTIONS: &[&str] = &[
     "address",
     "netmask",
     "gateway",
@@ -25,10 +25,10 @@ const MOVED: &[&str] = &[
 ];
 
 /// Options of the link itself, which stay with the port.
-const KEPT: &[&str] = &["mtu", "hwaddress", "slaves", "vlan-raw-device", "vlan-id", "driver-message-level"];
+const PORT_OPTIONS: &[&str] = &["mtu", "hwaddress", "slaves", "vlan-raw-device", "vlan-id", "driver-message-level"];
 
 /// Prefixes of further options that stay with the port: the options of ifenslave and ethtool.
-const KEPT_FAMILIES: &[&str] = &["bond-", "offload-", "ethernet-", "hardware-", "link-"];
+const PORT_OPTION_PREFIXES: &[&str] = &["bond-", "offload-", "ethernet-", "hardware-", "link-"];
 
 /// Options that are commands.
 const HOOKS: &[&str] = &["pre-up", "up", "post-up", "pre-down", "down", "post-down"];
@@ -60,7 +60,7 @@ impl Line<'_> {
         HOOKS.contains(&self.key().as_str()).then(|| Hook::of(&self.words[1..], port, is_own))
     }
 
-    fn stranded(&self, port: &str, bridge: &str) -> String {
+    fn stranded_hook_message(&self, port: &str, bridge: &str) -> String {
         format!(
             "line {}: this `{}` names {port}, whose addresses and traffic go to {bridge}; make it name {bridge} if it is about those",
             self.number,
@@ -120,7 +120,7 @@ fn refuse_stranded_hooks(node: &Configuration, network: &Network) -> Result<(), 
                 hook => hook == Some(Hook::Unknown),
             };
             if let Some(line) = stanza.iter().find(is_stranded) {
-                return Err(format!("in {path}, {}", line.stranded(&port, &network.bridge)));
+                return Err(format!("in {path}, {}", line.stranded_hook_message(&port, &network.bridge)));
             }
         }
     }
@@ -145,7 +145,7 @@ pub(super) fn by_hand(network: &Network) -> String {
 }
 
 pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
-    take_over(node, network, &bridge_options(network))
+    move_addresses(node, network, &bridge_options(network))
 }
 
 /// Creates the bond with `ip`, which needs no extra package and can add an interface whether or not the interface's own
@@ -158,8 +158,9 @@ pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<File
         format!("updelay {UP_DELAY} primary {first}")
     };
     let (mtu, mac, mode) = (node.mtu(), node.mac(), mode.kernel_name());
-    let mut options =
-        format!("    pre-up ip link add {name} address {mac} mtu {mtu} type bond mode {mode} miimon {MONITOR}\n");
+    let mut options = format!(
+        "    pre-up ip link add {name} address {mac} mtu {mtu} type bond mode {mode} miimon {MONITOR_INTERVAL}\n"
+    );
     // `|| true`, because a failed interface must not keep the bond down.
     options.push_str(&format!("    pre-up ip link set {name} type bond {own} || true\n"));
     for card in bond.members() {
@@ -191,14 +192,14 @@ pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<File
         );
     }
     match node.get("master") {
-        None => take_over(node, &bond.as_network(), &options),
+        None => move_addresses(node, &bond.as_network(), &options),
         Some(_) if in_bridge.len() == 1 => Ok(in_bridge),
         Some(bridge) => Err(format!("{first} is in {bridge}, but not by one `bridge_ports`")),
     }
 }
 
 /// Moves the port's addresses to a new interface with these options.
-fn take_over(node: &Configuration, network: &Network, options: &str) -> Result<Files, String> {
+fn move_addresses(node: &Configuration, network: &Network, options: &str) -> Result<Files, String> {
     let (bridge, port) = (&network.bridge, network.port());
     let mut home = MAIN;
     let mut files = Files::new();
@@ -274,8 +275,9 @@ fn readdressed(
                 }
                 None => {}
             }
-            let is_kept = KEPT.contains(&key.as_str()) || KEPT_FAMILIES.iter().any(|start| key.starts_with(start));
-            let is_moved = key.is_empty() || MOVED.contains(&key.as_str()) || key.starts_with("dns-");
+            let is_kept =
+                PORT_OPTIONS.contains(&key.as_str()) || PORT_OPTION_PREFIXES.iter().any(|start| key.starts_with(start));
+            let is_moved = key.is_empty() || BRIDGE_OPTIONS.contains(&key.as_str()) || key.starts_with("dns-");
             if !is_kept && !is_moved {
                 return Err(format!(
                     "line {}: hapair can't tell whether `{key}` belongs to {port} or to its address",

@@ -3,12 +3,12 @@
 
 use serde_yaml::{Mapping, Value};
 
-use super::bond::{Bonding, MONITOR, UP_DELAY};
+use super::bond::{Bonding, MONITOR_INTERVAL, UP_DELAY};
 use super::{Configuration, Files, Vlan};
 use crate::answers::{BondMode, Network};
 
 /// Keys that move to the bridge.
-const MOVED: &[&str] = &[
+const BRIDGE_KEYS: &[&str] = &[
     "addresses",
     "gateway4",
     "gateway6",
@@ -24,7 +24,7 @@ const MOVED: &[&str] = &[
 ];
 
 /// Keys that stay with the port, in addition to `*-offload`.
-const KEPT: &[&str] = &[
+const PORT_KEYS: &[&str] = &[
     "match",
     "set-name",
     "mtu",
@@ -43,7 +43,7 @@ const KEPT: &[&str] = &[
 const GROUPS: [&str; 3] = ["ethernets", "bonds", "vlans"];
 
 /// Where an interface is defined: file index, group and id.
-type Place = (usize, &'static str, String);
+type Location = (usize, &'static str, String);
 
 pub(super) fn by_hand(network: &Network, mac: &str) -> String {
     let (Network { bridge, interface, vlan, .. }, port) = (network, network.port());
@@ -56,11 +56,11 @@ pub(super) fn by_hand(network: &Network, mac: &str) -> String {
 }
 
 pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
-    take_over(node, network, None)
+    move_addresses(node, network, None)
 }
 
 pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<Files, String> {
-    take_over(node, &bond.as_network(), Some(bond))
+    move_addresses(node, &bond.as_network(), Some(bond))
 }
 
 /// Turns `entry`, which contains the first member, into a bond definition. Other required settings go into
@@ -99,14 +99,14 @@ fn complete_bond(
         }
     };
     entry["parameters"] =
-        yaml(&format!("{{mode: {}, mii-monitor-interval: {MONITOR}, {own}}}", bond.mode.kernel_name()));
+        yaml(&format!("{{mode: {}, mii-monitor-interval: {MONITOR_INTERVAL}, {own}}}", bond.mode.kernel_name()));
     entry["interfaces"] = members.into();
     entry["mtu"] = node.mtu().into();
     Ok(())
 }
 
 /// Moves the port's addresses to a new bridge, or to `bond` if given.
-fn take_over(node: &Configuration, network: &Network, bond: Option<&Bonding<'_>>) -> Result<Files, String> {
+fn move_addresses(node: &Configuration, network: &Network, bond: Option<&Bonding<'_>>) -> Result<Files, String> {
     let kind = bond.map_or("bridges", |_| "bonds");
     let (Network { bridge, interface, vlan, .. }, port) = (network, network.port());
     let mut documents: Vec<(String, Value)> = Vec::new();
@@ -208,8 +208,8 @@ fn yaml(literal: &str) -> Value {
 }
 
 /// Finds an interface's definition by name, or by MAC address if the definition's `match` has no name.
-fn find(documents: &[(String, Value)], name: &str, mac: Option<&str>) -> Result<Option<Place>, String> {
-    let mut found: Vec<Place> = Vec::new();
+fn find(documents: &[(String, Value)], name: &str, mac: Option<&str>) -> Result<Option<Location>, String> {
+    let mut found: Vec<Location> = Vec::new();
     for (index, (path, document)) in documents.iter().enumerate() {
         let bridges = &document["network"]["bridges"];
         if !bridges.is_null() && !bridges.is_mapping() {
@@ -247,7 +247,7 @@ fn take_addresses(keys: &mut Mapping, port: &str) -> Result<Mapping, String> {
             return Err(format!("{port} gets its address by DHCP"));
         }
         let (is_kept, is_moved) =
-            (KEPT.contains(&name.as_str()) || name.ends_with("-offload"), MOVED.contains(&name.as_str()));
+            (PORT_KEYS.contains(&name.as_str()) || name.ends_with("-offload"), BRIDGE_KEYS.contains(&name.as_str()));
         if !is_kept && !is_moved {
             return Err(format!("hapair can't tell whether `{name}` belongs to {port} or to its address"));
         }

@@ -1,13 +1,13 @@
 //! A bridge or a bond in the files of systemd-networkd (systemd.network(5), systemd.netdev(5)).
 
-use super::bond::{Bonding, MONITOR, UP_DELAY};
+use super::bond::{Bonding, MONITOR_INTERVAL, UP_DELAY};
 use super::{Configuration, Files, appended};
 use crate::answers::{BondMode, Network};
 
 const FOLDER: &str = "/etc/systemd/network";
 
 /// Keys of `[Network]` that go to the bridge.
-const MOVED: &[&str] = &[
+const BRIDGE_KEYS: &[&str] = &[
     "Bridge",
     "Address",
     "Gateway",
@@ -29,7 +29,7 @@ const MOVED: &[&str] = &[
 ];
 
 /// Keys of `[Network]` that stay with the port.
-const KEPT: &[&str] = &["Description", "VLAN", "LLDP", "EmitLLDP", "BindCarrier"];
+const PORT_KEYS: &[&str] = &["Description", "VLAN", "LLDP", "EmitLLDP", "BindCarrier"];
 
 /// Sections that go to the bridge as a whole.
 const MOVED_SECTIONS: &[&str] = &["[Address]", "[Route]", "[RoutingPolicyRule]", "[IPv6AcceptRA]"];
@@ -39,7 +39,7 @@ const NO: [&str; 5] = ["no", "false", "none", "off", "0"];
 const NO_ADDRESS: &str = "[Network]\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n";
 
 /// The path of a file written by hapair. The name sorts early, because the first file that matches an interface wins.
-fn own(name: &str, ending: &str) -> String {
+fn generated_file_path(name: &str, ending: &str) -> String {
     format!("{FOLDER}/00-hapair-{name}.{ending}")
 }
 
@@ -61,31 +61,31 @@ pub(super) fn by_hand(network: &Network, mac: &str) -> String {
     let vlan = vlan.map(|id| {
         format!(
             "# {}\n{}# in the file of {interface}\n[Network]\nVLAN={port}\n",
-            own(&port, "netdev"),
+            generated_file_path(&port, "netdev"),
             vlan_netdev(&port, id)
         )
     });
     format!(
         "{}# {}\n{}# {}\n{}[Network]\nBridge={bridge}\n# {}, with the addresses and routes that {port} had\n{}",
         vlan.unwrap_or_default(),
-        own(bridge, "netdev"),
+        generated_file_path(bridge, "netdev"),
         netdev(bridge, mac),
-        own(&port, "network"),
+        generated_file_path(&port, "network"),
         matching(&port),
-        own(bridge, "network"),
+        generated_file_path(bridge, "network"),
         matching(bridge),
     )
 }
 
 pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
     let (Network { bridge, interface, vlan, .. }, port) = (network, network.port());
-    let mut files = Files::from([(own(bridge, "netdev"), netdev(bridge, node.mac()))]);
+    let mut files = Files::from([(generated_file_path(bridge, "netdev"), netdev(bridge, node.mac()))]);
     if let Some(id) = vlan.filter(|_| !node.all("link").contains(&port.as_str())) {
         let (path, text) = file_of(node, "interface-file", interface)?;
         files.insert(path, appended(&text, &format!("[Network]\nVLAN={port}\n")));
-        files.insert(own(&port, "netdev"), vlan_netdev(&port, id));
+        files.insert(generated_file_path(&port, "netdev"), vlan_netdev(&port, id));
     }
-    take_over(node, network, &format!("Bridge={bridge}\n"), files)
+    move_addresses(node, network, &format!("Bridge={bridge}\n"), files)
 }
 
 pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<Files, String> {
@@ -95,45 +95,52 @@ pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<File
         BondMode::ActiveBackup => (format!("UpDelaySec={UP_DELAY}ms"), "PrimarySlave=true\n"),
     };
     let device = format!(
-        "[NetDev]\nName={name}\nKind=bond\nMACAddress={mac}\nMTUBytes={mtu}\n\n[Bond]\nMode={mode}\nMIIMonitorSec={MONITOR}ms\n{options}\n"
+        "[NetDev]\nName={name}\nKind=bond\nMACAddress={mac}\nMTUBytes={mtu}\n\n[Bond]\nMode={mode}\nMIIMonitorSec={MONITOR_INTERVAL}ms\n{options}\n"
     );
     // Without `RequiredForOnline=no`, every boot would wait for an unplugged cable.
     let member = format!("Bond={name}\n\n[Link]\nRequiredForOnline=no\n");
-    let others =
-        bond.others.iter().map(|card| (own(card, "network"), format!("{}\n[Network]\n{member}", matching(card))));
-    take_over(
+    let others = bond
+        .others
+        .iter()
+        .map(|card| (generated_file_path(card, "network"), format!("{}\n[Network]\n{member}", matching(card))));
+    move_addresses(
         node,
         &bond.as_network(),
         &format!("{primary}{member}"),
-        others.chain([(own(name, "netdev"), device)]).collect(),
+        others.chain([(generated_file_path(name, "netdev"), device)]).collect(),
     )
 }
 
 /// Adds the files that move the port's addresses to a new interface, which the port joins through the `membership`
 /// lines.
-fn take_over(node: &Configuration, network: &Network, membership: &str, mut files: Files) -> Result<Files, String> {
+fn move_addresses(
+    node: &Configuration,
+    network: &Network,
+    membership: &str,
+    mut files: Files,
+) -> Result<Files, String> {
     let (bridge, port) = (&network.bridge, network.port());
     if let Some(path) = node.get("drop-ins") {
         return Err(format!("{path} has drop-ins"));
     }
-    if node.files.contains_key(&own(bridge, "netdev")) {
-        return Err(format!("{} exists, but {bridge} is not up on {port}", own(bridge, "netdev")));
+    if node.files.contains_key(&generated_file_path(bridge, "netdev")) {
+        return Err(format!("{} exists, but {bridge} is not up on {port}", generated_file_path(bridge, "netdev")));
     }
     let (path, text) = file_of(node, "port-file", &port)?;
     let (kept, moved) = split(&text, &port).map_err(|why| format!("in {path}, {why}"))?;
-    if let Some(address) = node.get("address").filter(|address| !gives(&moved, address)) {
+    if let Some(address) = node.get("address").filter(|address| !assigns_address(&moved, address)) {
         return Err(format!("{port} has the address {address}, which is not in {path}"));
     }
     files.insert(path, appended(&kept, &format!("[Network]\n{membership}")));
     let moved = if moved.contains('=') { moved.as_str() } else { NO_ADDRESS };
-    files.insert(own(bridge, "network"), appended(&matching(bridge), moved));
+    files.insert(generated_file_path(bridge, "network"), appended(&matching(bridge), moved));
     Ok(files)
 }
 
 /// The path and text of the file that configures only this interface, or of a new file if the interface has none.
 fn file_of(node: &Configuration, key: &str, name: &str) -> Result<(String, String), String> {
     let Some((path, text)) = node.files_of(key).pop() else {
-        return Ok((own(name, "network"), format!("{}\n{NO_ADDRESS}", matching(name))));
+        return Ok((generated_file_path(name, "network"), format!("{}\n{NO_ADDRESS}", matching(name))));
     };
     let matches: Vec<(&str, &str)> =
         entries(text).filter_map(|(section, line)| pair(line).filter(|_| section == "[Match]")).collect();
@@ -166,7 +173,7 @@ fn pair(line: &str) -> Option<(&str, &str)> {
 }
 
 /// Whether `text` assigns `address`. A point-to-point address has no prefix length.
-fn gives(text: &str, address: &str) -> bool {
+fn assigns_address(text: &str, address: &str) -> bool {
     text.lines().filter_map(pair).any(|(key, value)| key == "Address" && value.split('/').next() == Some(address))
 }
 
@@ -179,8 +186,8 @@ fn split(text: &str, port: &str) -> Result<(String, String), String> {
             ("[Network]", Some(("DHCP", value))) if !NO.contains(&value) => {
                 return Err(format!("{port} gets its address by DHCP"));
             }
-            ("[Network]", Some((key, _))) if KEPT.contains(&key) => (true, false),
-            ("[Network]", Some((key, _))) if MOVED.contains(&key) => (false, true),
+            ("[Network]", Some((key, _))) if PORT_KEYS.contains(&key) => (true, false),
+            ("[Network]", Some((key, _))) if BRIDGE_KEYS.contains(&key) => (false, true),
             ("[Network]", Some((key, _))) => {
                 return Err(format!("hapair can't tell whether {key}= belongs to {port} or to its address"));
             }

@@ -1,7 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::node::scripted::says;
+use crate::node::scripted::succeeds;
 
 const MAIN: &str = "/etc/network/interfaces";
 const ETH0: &str = "/etc/systemd/network/10-eth0.network";
@@ -17,7 +17,9 @@ fn node(facts: &str, files: &[(&str, &str, &str)]) -> Configuration {
         .iter()
         .map(|(key, path, text)| format!("{key} {path}\nfile {} {path}\n", STANDARD.encode(text)))
         .collect();
-    Configuration::parse(&says(format!("link eth0\nlink eth1\nkind wired\nmac 52:54:00:00:00:01\n{facts}\n{files}")))
+    Configuration::parse(&succeeds(format!(
+        "link eth0\nlink eth1\nkind wired\nmac 52:54:00:00:00:01\n{facts}\n{files}"
+    )))
 }
 
 fn ifupdown(text: &str) -> Result<Edit, Problem> {
@@ -84,7 +86,7 @@ fn links_and_managers_that_can_not_be_used_are_refused() {
     assert!(refusal("link br0").0.contains("an interface br0 already"));
     assert!(refusal("networkd\nport-file /etc/systemd/network/a.network").0.contains("by both"));
     assert!(refusal("file /w== /etc/network/interfaces.d/a").0.contains("not text"));
-    let lacking = Configuration::parse(&says("link eno1\nlink eno2\n")).edit(&network("eth0", None)).unwrap_err();
+    let lacking = Configuration::parse(&succeeds("link eno1\nlink eno2\n")).edit(&network("eth0", None)).unwrap_err();
     assert_eq!(lacking.0, "there is no interface eth0; the node has eno1, eno2");
     assert!(node("master br0", &[]).has(&network("eth0", None)));
 }

@@ -4,10 +4,10 @@
 use anyhow::{Context as _, Result, anyhow};
 use serde::{Deserialize, Serialize};
 
-use super::command::{Command, nothing};
+use super::command::{Command, no_op};
 use super::network_change::{self, parse};
-use super::undoing::Undoing;
-use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
+use super::undoing::UndoContext;
+use super::{Act, ByHand, ProbeOutputs, Settle, State, WriteCommand};
 use crate::answers::StaticAddress;
 use crate::answers::load::net;
 use crate::change::Change;
@@ -45,7 +45,7 @@ impl Act for Address {
         self.wanted().iter().map(network::read_address).collect()
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let Some(wanted) = self.wanted() else { return State::Satisfied };
         let node = parse(at, seen);
         if let Some(state) = network_change::unfinished(&node) {
@@ -57,7 +57,7 @@ impl Act for Address {
         };
         let edit = match edit {
             Ok(edit) => edit,
-            Err((what, next)) => return State::preflight(what, next).under("address"),
+            Err((what, next)) => return State::preflight(what, next).under_check("address"),
         };
         let lease = node.get("dhcp").map(|lease| format!(", instead of {lease} from DHCP")).unwrap_or_default();
         network_change::restored(&node, "check the address, the gateway, and that this machine can reach that address")
@@ -66,14 +66,14 @@ impl Act for Address {
             })
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let node = parse(at, seen);
         if let Some(orders) = network_change::continued(at, &node, &self.interface) {
             return Ok(orders);
         }
         let edit = node.edit_address(&self.wanted().context("no address")?).map_err(|(what, _)| anyhow!(what))?;
         let words = ["readdress", &self.interface, &self.address, &self.gateway];
-        Ok(vec![Order::new(at, network_change::begin(words, &edit))])
+        Ok(vec![WriteCommand::new(at, network_change::begin(words, &edit))])
     }
 
     fn by_hand(&self, _at: At) -> Result<ByHand> {
@@ -82,7 +82,7 @@ impl Act for Address {
         Ok(ByHand { decide: self.wanted().map(|_| what), ..ByHand::default() })
     }
 
-    fn in_parts(&self) -> bool {
+    fn is_incremental(&self) -> bool {
         true
     }
 
@@ -96,12 +96,12 @@ impl Act for Address {
         self.wanted().map(|_| Settle::within(network_change::LIMIT, what, shell))
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         let title = "take back a static address".to_owned();
         vec![if self.wanted().is_some() {
             Command { cuts_network: true, ..network_change::removal(title, &self.interface) }
         } else {
-            nothing(title)
+            no_op(title)
         }]
     }
 }

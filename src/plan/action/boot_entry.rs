@@ -11,8 +11,8 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::command::{Command, script};
-use super::undoing::Undoing;
-use super::{Act, Order, ProbeOutputs, State};
+use super::undoing::UndoContext;
+use super::{Act, ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd};
 use crate::pair::unfit;
 
@@ -135,7 +135,7 @@ impl Act for BootEntry {
         vec![menu_read(&self.loader), Cmd::read(unfit::SECURE_BOOT)]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let [menu, secure_boot] = seen.of(at);
         if unfit::has_secure_boot(secure_boot) {
             return State::Refused(unfit::secure_boot());
@@ -159,7 +159,7 @@ impl Act for BootEntry {
         State::drift(format!("boot Xen with the arguments {}", missing.join(" ")))
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         const NONE: &str = r#"! grep -qF -e "$1" /boot/grub/grub.cfg"#;
         vec![script("remove hapair's arguments for Xen from GRUB's menu", "update-grub", NONE, [&self.arguments])]
     }
@@ -168,17 +168,17 @@ impl Act for BootEntry {
         true
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some("Xen stays installed and remains GRUB's default entry, as its package sets it up; to change that: apt-get purge xen-system-amd64.".to_owned())
     }
 
-    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let cmd = if is_legacy(&self.loader) {
             Cmd::write_sh(legacy::SET, [LEGACY_MENU, &self.arguments])
         } else {
             Cmd::write(["update-grub"])
         };
-        Ok(vec![Order::new(at, cmd.timeout(Duration::from_secs(600)))])
+        Ok(vec![WriteCommand::new(at, cmd.timeout(Duration::from_secs(600)))])
     }
 }
 
@@ -246,7 +246,7 @@ submenu 'Advanced options for Debian GNU/Linux (with Xen hypervisor)' $menuentry
     fn judge(menu: &str, secure: &str) -> State {
         let outputs = [menu, secure].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
         let action = BootEntry { arguments: "dom0_mem=1024M,max:1024M".to_owned(), loader: "grub".to_owned() };
-        action.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
+        action.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

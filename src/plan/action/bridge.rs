@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::command::Command;
 use super::given::{flag, number, words};
 use super::network_change::{self, parse, script};
-use super::undoing::Undoing;
-use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
+use super::undoing::UndoContext;
+use super::{Act, ByHand, ProbeOutputs, Settle, State, WriteCommand};
 use crate::answers::Network;
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
@@ -94,13 +94,13 @@ impl Act for Bridge {
         vec![network::read(&self.network())]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let node = parse(at, seen);
         if let Some(state) = network_change::unfinished(&node) {
             return state;
         }
         if let Some((what, next)) = self.bond().and_then(|bond| node.other_mode(&bond)) {
-            return State::preflight(what, next).under("bridge");
+            return State::preflight(what, next).under_check("bridge");
         }
         if node.has(&self.network()) {
             return State::Satisfied;
@@ -113,11 +113,11 @@ impl Act for Bridge {
         }
         let edit = match self.edit(&node) {
             Ok(edit) => edit,
-            Err((what, next)) => return State::preflight(what, next).under("bridge"),
+            Err((what, next)) => return State::preflight(what, next).under_check("bridge"),
         };
         if self.must_leave(&node) && !self.can_leave {
             let what = format!("{} carries the shared file system, which the cluster does not manage", self.interface);
-            return State::preflight(what, "put the bridge on another interface or on a VLAN").under("bridge");
+            return State::preflight(what, "put the bridge on another interface or on a VLAN").under_check("bridge");
         }
         let hint = match self.bond() {
             Some(_) => "check the cables; `lacp` needs a switch that is set up for it, `active-backup` does not",
@@ -126,7 +126,7 @@ impl Act for Bridge {
         network_change::restored(&node, hint).unwrap_or_else(|| State::Drift(self.change(&node, &edit)))
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let node = parse(at, seen);
         if let Some(orders) = network_change::continued(at, &node, &self.name) {
             return Ok(orders);
@@ -143,7 +143,7 @@ impl Act for Bridge {
         let begin = network_change::begin(words.into_iter().chain(self.neighbours.iter().map(String::as_str)), &edit);
         // The timeout allows for the live migration of large guests.
         let leave = self.must_leave(&node).then(|| leave.timeout(Duration::from_secs(12 * 3600)));
-        Ok(leave.into_iter().chain([begin]).map(|cmd| Order::new(at, cmd)).collect())
+        Ok(leave.into_iter().chain([begin]).map(|cmd| WriteCommand::new(at, cmd)).collect())
     }
 
     fn by_hand(&self, _at: At) -> Result<ByHand> {
@@ -152,7 +152,7 @@ impl Act for Bridge {
         Ok(ByHand { decide: Some(what), ..ByHand::default() })
     }
 
-    fn in_parts(&self) -> bool {
+    fn is_incremental(&self) -> bool {
         true
     }
 
@@ -165,7 +165,7 @@ impl Act for Bridge {
         Some(Settle::within(network_change::LIMIT, format!("{} to carry a new connection", self.name), shell))
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         vec![network_change::removal(
             format!("remove the {} {}", self.bond().map_or("bridge", |_| "bond"), self.name),
             &self.name,
@@ -180,7 +180,7 @@ mod tests {
 
     use super::*;
     use crate::pair::refusal::RefusalKind;
-    use crate::plan::action::says;
+    use crate::plan::action::output_of;
 
     fn outcome(facts: &str) -> (State, Vec<String>) {
         let bridge: Bridge = serde_yaml::from_str(
@@ -188,10 +188,10 @@ mod tests {
         )
         .expect("parses");
         let file = STANDARD.encode("iface eth0 inet static\n address 10.0.0.1/24\n");
-        let outputs = [says(format!("kind wired\naddress 10.0.0.1\nifupdown /i\nfile {file} /i\n{facts}"))];
+        let outputs = [output_of(format!("kind wired\naddress 10.0.0.1\nifupdown /i\nfile {file} /i\n{facts}"))];
         let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
-        let orders = bridge.orders(At::First, &seen).unwrap_or_default();
-        (bridge.judge(At::First, &seen), orders.iter().map(|order| order.cmd.argv[1..].join(" ")).collect())
+        let orders = bridge.writes(At::First, &seen).unwrap_or_default();
+        (bridge.evaluate(At::First, &seen), orders.iter().map(|order| order.cmd.argv[1..].join(" ")).collect())
     }
 
     #[test]

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::command::Command;
 use super::given::flag;
-use super::undoing::Undoing;
+use super::undoing::UndoContext;
 use super::upload::{self, Upload};
-use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
+use super::{Act, ByHand, ProbeOutputs, Settle, State, WriteCommand};
 use crate::change::Change;
 use crate::node::local::Local;
 use crate::node::named::{Outputs, Reads};
@@ -90,11 +90,11 @@ impl Cd {
         Upload::unfinished(&self.source, self.is_withheld, &found[At::First]["upload"]).filter(|_| needed)
     }
 
-    fn copy(&self, to: At, how: &str, from: &str) -> Order {
-        Order::new(to, Cmd::write_sh(COPY, [how, from, &self.path]).timeout(Duration::from_secs(LIMIT)))
+    fn copy(&self, to: At, how: &str, from: &str) -> WriteCommand {
+        WriteCommand::new(to, Cmd::write_sh(COPY, [how, from, &self.path]).timeout(Duration::from_secs(LIMIT)))
     }
 
-    fn copy_from_peer(&self, to: At) -> Order {
+    fn copy_from_peer(&self, to: At) -> WriteCommand {
         self.copy(to, "peer", &self.nodes[to.peer()])
     }
 }
@@ -108,7 +108,7 @@ impl Act for Cd {
         self.named_reads(at).into_iter().map(|(_, read)| read).collect()
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let found = self.outputs(seen);
         if found.iter().all(|node| node["copy"].ok()) {
             return State::Satisfied;
@@ -138,11 +138,11 @@ impl Act for Cd {
         }
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let found = self.outputs(seen);
         Ok(vec![match (At::BOTH.into_iter().find(|at| found[*at]["copy"].ok()), self.upload(&found)) {
             (Some(at), _) => self.copy_from_peer(at.peer()),
-            (None, Some(upload)) => Order::new(At::First, upload.next(&self.uploaded())?),
+            (None, Some(upload)) => WriteCommand::new(At::First, upload.next(&self.uploaded())?),
             (None, None) if self.here => self.copy(At::First, "move", &self.uploaded()),
             (None, None) => self.copy(self.first(), "copy", &self.source),
         }])
@@ -154,7 +154,7 @@ impl Act for Cd {
         Ok(ByHand { orders, decide, ..ByHand::default() })
     }
 
-    fn in_parts(&self) -> bool {
+    fn is_incremental(&self) -> bool {
         true
     }
 
@@ -162,7 +162,7 @@ impl Act for Cd {
         Some(Settle::within(3 * LIMIT, format!("the CD of {} to be copied", self.vm), format!("[ -e {} ]", self.path)))
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         let words = |words: &[&str]| words.iter().copied().chain([self.path.as_str()]).map(str::to_owned).collect();
         let title = format!("delete the CD {} of {}", self.source, self.vm);
         vec![Command { title, ..Command::new(words(&["rm", "-f"]), words(&["test", "!", "-e"])) }]
@@ -173,7 +173,7 @@ impl Act for Cd {
 mod tests {
     use super::*;
     use crate::node::Output;
-    use crate::plan::action::says;
+    use crate::plan::action::output_of;
 
     const ISO: &str = "source-size 4194304\nsource-cd 4344303031\nsource-blocks 00080000\n";
 
@@ -183,11 +183,12 @@ mod tests {
             "{vm: web, source: /a.iso, on_second: true, here: false, path: /m/cd.iso, nodes: [a, b]}",
         )
         .expect("parses");
-        let copy = |there| if there { says("4194304\n") } else { Output { code: 1, ..Output::default() } };
-        let [first, second] = copies.map(|there| [copy(there), says(source), says(format!("free {free_kib}\n"))]);
+        let copy = |there| if there { output_of("4194304\n") } else { Output { code: 1, ..Output::default() } };
+        let [first, second] =
+            copies.map(|there| [copy(there), output_of(source), output_of(format!("free {free_kib}\n"))]);
         let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
-        let order = cd.orders(At::First, &seen).expect("an order").remove(0);
-        (cd.judge(At::First, &seen), format!("{:?} {}", order.at, order.cmd.argv[4..].join(" ")))
+        let order = cd.writes(At::First, &seen).expect("an order").remove(0);
+        (cd.evaluate(At::First, &seen), format!("{:?} {}", order.at, order.cmd.argv[4..].join(" ")))
     }
 
     #[test]

@@ -17,8 +17,8 @@ use self::compare::{Comparison, Replaced, compare, in_section};
 use super::command::{Command, script};
 use super::given::flag;
 use super::probe::first_ok;
-use super::undoing::Undoing;
-use super::{Act, ByHand, Order, ProbeOutputs, Scope, State, says};
+use super::undoing::UndoContext;
+use super::{Act, ByHand, ProbeOutputs, Scope, State, WriteCommand, output_of};
 use crate::change::Change;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::NOT_CONNECTED;
@@ -29,7 +29,7 @@ const SECTIONS: [&str; 7] =
     ["configuration", "crm_config", "rsc_defaults", "op_defaults", "resources", "constraints", "fencing-topology"];
 
 /// The hold that is active while the cluster adopts resources that are already running.
-const HOLD: Hold = Hold("hapair-takeover");
+const HOLD: MaintenanceHold = MaintenanceHold("hapair-takeover");
 
 /// Succeeds once the cluster would stop nothing if it were released. `$1`: timeout in seconds, `$2`: `again` or empty,
 /// `$3`: the id of the hold.
@@ -38,9 +38,9 @@ const FOUND_RUNNING: &str = include_str!("cib/takeover.sh");
 /// Keeps the cluster from acting by turning on maintenance mode. The property is in its own property set, whose id
 /// nothing else uses. The next run can therefore recognise a run that was killed during the hold, and finish its work.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Hold(pub(super) &'static str);
+pub(super) struct MaintenanceHold(pub(super) &'static str);
 
-impl Hold {
+impl MaintenanceHold {
     /// Whether the live CIB contains this hold.
     pub(super) fn is_in(self, live: &str) -> bool {
         live.contains(self.0)
@@ -125,13 +125,13 @@ impl Act for Cib {
         vec![Cmd::read(["cibadmin", "-Q", "-o", "configuration"])]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [cib] = seen.of_both();
         if let Err(error) = self.objects() {
             return State::preflight(format!("{error:#}"), "fix the step or its template");
         }
         let Some((_, live)) = first_ok(cib) else {
-            return State::Unknown(not_read(seen));
+            return State::Unknown(unreadable_reason(seen));
         };
         let live = live.text();
         let found = match self.compared(&live) {
@@ -150,12 +150,12 @@ impl Act for Cib {
                 State::Satisfied
             };
         }
-        let mut summary = format!("load {}: {}", self.title, named(&found.ids));
+        let mut summary = format!("load {}: {}", self.title, list_ids(&found.ids));
         if !found.replaced.is_empty() {
             let ids: Vec<String> = found.replaced.iter().map(|device| device.id.clone()).collect();
             summary.push_str(&format!(
                 "; replaced as a whole, because the agent has changed or because of parameters that are not in the answers: {}",
-                named(&ids)
+                list_ids(&ids)
             ));
         }
         let change = Change::new(summary);
@@ -166,7 +166,7 @@ impl Act for Cib {
         !self.takeover
     }
 
-    fn undo(&self, _at: At, undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, undoing: &UndoContext<'_>) -> Vec<Command> {
         // The result if the CIB can't be read and the cluster is undone too: a stopped cluster runs nothing, and its
         // whole state is removed afterwards.
         const GOES: &str = "exit 0";
@@ -184,7 +184,7 @@ exit 0"#;
         if !["configuration", "resources", "constraints"].contains(&self.section.as_str()) {
             return Vec::new();
         }
-        let Ok(objects) = self.objects().and_then(|objects| compare::top(&self.section, objects)) else {
+        let Ok(objects) = self.objects().and_then(|objects| compare::top_level_objects(&self.section, objects)) else {
             return Vec::new();
         };
         let mut args = vec!["600".to_owned()];
@@ -202,22 +202,27 @@ exit 0"#;
 
     fn by_hand(&self, at: At) -> Result<ByHand> {
         const NEW: &str = "<configuration><crm_config/><nodes/><resources/><constraints/></configuration>";
-        ByHand::when(self, at, [vec![says(NEW)], Vec::new()], Vec::new())
+        ByHand::when(self, at, [vec![output_of(NEW)], Vec::new()], Vec::new())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [cib] = seen.of_both();
-        let (at, live) = first_ok(cib).with_context(|| not_read(seen))?;
+        let (at, live) = first_ok(cib).with_context(|| unreadable_reason(seen))?;
         let live = live.text();
         let found = self.compared(&live)?;
-        let load = Order::new(at, self.load(&self.section, found.payload));
+        let load = WriteCommand::new(at, self.load(&self.section, found.payload));
         let held = HOLD.is_in(&live);
         if !self.takeover || !(found.new_objects || held) {
-            let replaced = found.replaced.into_iter().map(|device| Order::new(at, self.replace(device)));
+            let replaced = found.replaced.into_iter().map(|device| WriteCommand::new(at, self.replace(device)));
             return Ok(replaced.chain([load]).collect());
         }
         let [found_running, let_go] = HOLD.end(held);
-        let held = [Order::new(at, HOLD.begin()), load, Order::new(at, found_running), Order::new(at, let_go)];
+        let held = [
+            WriteCommand::new(at, HOLD.begin()),
+            load,
+            WriteCommand::new(at, found_running),
+            WriteCommand::new(at, let_go),
+        ];
         Ok(held.to_vec())
     }
 }
@@ -230,7 +235,7 @@ pub(super) fn ids(cib: &str, tag: &str) -> Vec<String> {
 }
 
 /// Why the CIB could not be read from any node.
-fn not_read(seen: &ProbeOutputs<'_>) -> String {
+fn unreadable_reason(seen: &ProbeOutputs<'_>) -> String {
     let output = seen.only(At::First);
     match output.code {
         127 => "Pacemaker is not installed yet".to_owned(),
@@ -245,7 +250,7 @@ fn not_read(seen: &ProbeOutputs<'_>) -> String {
 }
 
 /// Lists up to four ids. A longer list is shortened to the first three and the number of remaining ids.
-fn named(ids: &[String]) -> String {
+fn list_ids(ids: &[String]) -> String {
     match ids.len() {
         0..=4 => ids.join(", "),
         more => format!("{} and {} more", ids[..3].join(", "), more - 3),
@@ -275,10 +280,10 @@ mod tests {
         Output { code, stdout: text.into(), stderr: Vec::new() }
     }
 
-    fn judge(cib: &Cib, first: Output, second: Output) -> (State, Result<Vec<Order>>) {
+    fn judge(cib: &Cib, first: Output, second: Output) -> (State, Result<Vec<WriteCommand>>) {
         let (first, second) = ([first], [second]);
         let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
-        (cib.judge(At::First, &seen), cib.orders(At::First, &seen))
+        (cib.evaluate(At::First, &seen), cib.writes(At::First, &seen))
     }
 
     const EMPTY: &str = "<configuration><crm_config/><nodes/><resources/><constraints/></configuration>";

@@ -11,15 +11,15 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
-use super::cib::Hold;
+use super::cib::MaintenanceHold;
 use super::file::File;
 use super::file::whole::reads;
 use super::probe::first_ok;
-use super::{Act, ByHand, Order, ProbeOutputs, RenderedFile, State};
+use super::{Act, ByHand, ProbeOutputs, RenderedFile, State, WriteCommand};
 use crate::node::{At, Cmd};
 
 const RELOAD: &str = include_str!("cluster_key/reload.sh");
-const HOLD: Hold = Hold("hapair-new-key");
+const HOLD: MaintenanceHold = MaintenanceHold("hapair-new-key");
 
 /// The key of the cluster's daemons.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -65,7 +65,7 @@ impl ClusterKey {
     }
 
     /// Whether the daemon is running while the key file contains a key other than the wanted one.
-    fn has_another(at: At, seen: &ProbeOutputs<'_>, wanted: &RenderedFile) -> bool {
+    fn has_other_key(at: At, seen: &ProbeOutputs<'_>, wanted: &RenderedFile) -> bool {
         let [_stat, file, _daemon, _cib] = seen.of(at);
         Self::runs(at, seen) && file.ok() && file.stdout != wanted.content
     }
@@ -87,12 +87,12 @@ impl Act for ClusterKey {
         vec![stat, content, Cmd::read(["pidof", &self.daemon]), Cmd::read(["cibadmin", "-Q", "-o", "configuration"])]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let wanted = match self.wanted() {
             Ok(wanted) => wanted,
             Err(error) => return State::preflight(format!("{error:#}"), "fix the step"),
         };
-        if At::BOTH.into_iter().any(|at| Self::has_another(at, seen, &wanted)) {
+        if At::BOTH.into_iter().any(|at| Self::has_other_key(at, seen, &wanted)) {
             return State::drift("replace the key of the running cluster, in maintenance mode; its VMs keep running");
         }
         if Self::cluster(seen).is_some_and(|(_, held)| held) {
@@ -106,20 +106,21 @@ impl Act for ClusterKey {
         Ok(ByHand::default())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [_stat, file, _daemon, _cib] = seen.of_both();
         let wanted = self.wanted()?;
         let cluster = Self::cluster(seen);
-        let mut orders: Vec<Order> = cluster.iter().map(|(at, _)| Order::new(*at, HOLD.begin())).collect();
+        let mut orders: Vec<WriteCommand> =
+            cluster.iter().map(|(at, _)| WriteCommand::new(*at, HOLD.begin())).collect();
         for at in At::BOTH.into_iter().filter(|at| file[*at].stdout != wanted.content) {
-            orders.extend(self.file().orders(at, seen)?);
+            orders.extend(self.file().writes(at, seen)?);
         }
         // Reload on each node separately: a daemon that is not connected would miss a request sent by its peer.
         for at in At::BOTH.into_iter().filter(|at| Self::runs(*at, seen)) {
-            orders.push(Order::new(at, Cmd::write_sh(RELOAD, [&self.daemon]).timeout(Duration::from_secs(120))));
+            orders.push(WriteCommand::new(at, Cmd::write_sh(RELOAD, [&self.daemon]).timeout(Duration::from_secs(120))));
         }
         if let Some((at, held)) = cluster {
-            orders.extend(HOLD.end(held).map(|cmd| Order::new(at, cmd)));
+            orders.extend(HOLD.end(held).map(|cmd| WriteCommand::new(at, cmd)));
         }
         Ok(orders)
     }
@@ -129,7 +130,7 @@ impl Act for ClusterKey {
 mod tests {
     use super::*;
     use crate::node::Output;
-    use crate::plan::action::Memory;
+    use crate::plan::action::JournalFacts;
 
     const CIB: &str = "<configuration><crm_config/></configuration>";
 
@@ -152,9 +153,9 @@ mod tests {
     }
 
     fn todo(nodes: [Vec<Output>; 2]) -> (State, Vec<String>) {
-        let (memory, [first, second]) = (Memory::default(), nodes);
+        let (memory, [first, second]) = (JournalFacts::default(), nodes);
         let seen = ProbeOutputs { outputs: [&first, &second], memory: &memory };
-        let words = |order: &Order| {
+        let words = |order: &WriteCommand| {
             let argv = &order.cmd.argv;
             let what = match argv[2].as_str() {
                 "-c" => "hold",
@@ -166,8 +167,8 @@ mod tests {
             };
             format!("{}: {what}", order.at.index() + 1)
         };
-        let orders = key().orders(At::First, &seen).expect("orders");
-        (key().judge(At::First, &seen), orders.iter().map(words).collect())
+        let orders = key().writes(At::First, &seen).expect("orders");
+        (key().evaluate(At::First, &seen), orders.iter().map(words).collect())
     }
 
     #[test]

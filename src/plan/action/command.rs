@@ -8,8 +8,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
 use super::given::number;
-use super::undoing::Undoing;
-use super::{Act, Order, ProbeOutputs, Scope, Settle, State};
+use super::undoing::UndoContext;
+use super::{Act, ProbeOutputs, Scope, Settle, State, WriteCommand};
 use crate::change::Progress;
 use crate::node::{At, Cmd, quote};
 use crate::pair::device::bytes;
@@ -17,7 +17,7 @@ use crate::pair::refusal::RefusalKind;
 
 /// Exit code of a check that can't determine the state; the reason is on stderr. An unknown state does not count as
 /// absent.
-pub const UNSEEN: i32 = 112;
+pub const EXIT_STATE_UNKNOWN: i32 = 112;
 /// Exit code of a check whose end state will never be reached by waiting; the reason is on stderr.
 const GIVEN_UP: i32 = 121;
 
@@ -113,7 +113,7 @@ pub fn progress(output: &str) -> Option<Progress> {
 }
 
 /// A no-op command, as a placeholder on a node where there is nothing to do.
-pub fn nothing(title: String) -> Command {
+pub fn no_op(title: String) -> Command {
     script(title, ":", ":", [""; 0])
 }
 
@@ -129,7 +129,7 @@ impl Act for Command {
         vec![Cmd::read(self.unless.clone())]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         if let Err(error) = self.check() {
             return State::preflight(format!("{error:#}"), "fix the step");
         }
@@ -138,18 +138,18 @@ impl Act for Command {
             0 => State::Satisfied,
             // The check itself can't run yet: an earlier step installs its program.
             126 | 127 => State::Unknown(format!("{} is not installed yet", self.unless[0])),
-            UNSEEN => State::Unknown(output.errors().trim().to_owned()),
+            EXIT_STATE_UNKNOWN => State::Unknown(output.errors().trim().to_owned()),
             GIVEN_UP => State::refused(RefusalKind::Failed, output.errors().trim(), "see `hapair status`"),
             _ => State::drift(self.title()),
         }
     }
 
-    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         self.check()?;
-        Ok(vec![Order::new(at, Cmd::write(self.run.clone()).timeout(Duration::from_secs(self.timeout)))])
+        Ok(vec![WriteCommand::new(at, Cmd::write(self.run.clone()).timeout(Duration::from_secs(self.timeout)))])
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         if self.undo.is_empty() {
             return Vec::new();
         }
@@ -181,7 +181,7 @@ mod tests {
 
     fn judge(command: &Command, code: i32) -> State {
         let outputs = [Output { code, ..Output::default() }];
-        command.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
+        command.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]
@@ -194,7 +194,7 @@ mod tests {
         assert_eq!(judge(&command, 1), State::drift("make a list of modules"));
         assert!(matches!(judge(&command, 127), State::Unknown(_)));
         let seen = ProbeOutputs { outputs: [&[], &[]], ..ProbeOutputs::NOTHING };
-        let orders = command.orders(At::First, &seen).expect("orders");
+        let orders = command.writes(At::First, &seen).expect("orders");
         assert_eq!(orders[0].cmd, Cmd::write(["depmod", "-a"]).timeout(Duration::from_secs(60)));
         assert_eq!(command.settle(), None);
     }

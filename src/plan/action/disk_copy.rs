@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::disk_image::format;
 use super::given::number;
-use super::{Act, ByHand, Order, ProbeOutputs, State, says};
+use super::{Act, ByHand, ProbeOutputs, State, WriteCommand, output_of};
 use crate::node::{At, Cmd};
 use crate::pair::device::bytes;
 use crate::pair::drbd::AS_PRIMARY;
@@ -42,7 +42,7 @@ pub struct DiskCopy {
 impl DiskCopy {
     fn source(&self, seen: &ProbeOutputs<'_>) -> Result<File, State> {
         let [_lvm, source] = seen.of(At::First);
-        let source = format::raw(source, &self.source)?;
+        let source = format::require_raw(source, &self.source)?;
         let disk = self.mib << 20;
         if source.bytes > disk {
             return Err(State::preflight(
@@ -65,12 +65,12 @@ impl Act for DiskCopy {
     }
 
     fn reads(&self, at: At) -> Vec<Cmd> {
-        let mut reads = vec![lvm::look("")];
+        let mut reads = vec![lvm::query("")];
         reads.extend((at == At::First).then(|| Cmd::read_sh(image::READ, [self.source.as_str()])));
         reads
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [lvm, _source] = seen.of_both();
         let volumes = lvm.map(|output| Lvm::parse(output).volume(&self.backing).cloned());
         let made = volumes.iter().all(|volume| volume.as_ref().is_some_and(|volume| !volume.is_new()));
@@ -93,10 +93,15 @@ impl Act for DiskCopy {
         let volume = format!("volume={}|1|Vwi-a-tz--|{}|0|", self.backing, lvm::EMPTY);
         let size = self.mib << 20;
         let source = format!("source-size {size}");
-        ByHand::when(self, at, [vec![says(volume.as_str()), says(source)], vec![says(volume)]], Vec::new())
+        ByHand::when(
+            self,
+            at,
+            [vec![output_of(volume.as_str()), output_of(source)], vec![output_of(volume)]],
+            Vec::new(),
+        )
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let bytes = self.source(seen).map_or(0, |source| source.bytes).to_string();
         let fill = Cmd::write_sh(
             &format!("{AS_PRIMARY}{FILL}"),
@@ -104,8 +109,8 @@ impl Act for DiskCopy {
         );
         let filled = Cmd::write_sh(FILLED, [format!("{GROUP}/{}", self.backing), lvm::EMPTY.to_owned()]);
         // Copying a large image through DRBD takes a while.
-        let mut orders = vec![Order::new(At::First, fill.timeout(Duration::from_secs(24 * 3600)))];
-        orders.extend(Order::both(&filled));
+        let mut orders = vec![WriteCommand::new(At::First, fill.timeout(Duration::from_secs(24 * 3600)))];
+        orders.extend(WriteCommand::both(&filled));
         Ok(orders)
     }
 }
@@ -123,8 +128,8 @@ mod tests {
             mib: 1024,
             source: "/srv/web.img".into(),
         };
-        let (first, second) = ([says(volume), says(source)], [says(volume)]);
-        copy.judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
+        let (first, second) = ([output_of(volume), output_of(source)], [output_of(volume)]);
+        copy.evaluate(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

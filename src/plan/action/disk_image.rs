@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::number;
 use super::shared_file::{mounted, not_mounted};
-use super::{Act, Order, ProbeOutputs, State};
+use super::{Act, ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd};
 use crate::pair::image;
 
@@ -77,7 +77,7 @@ impl Act for DiskImage {
         reads
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [mount, image, source] = seen.of_both();
         let there = |at: At| image[at].line().strip_prefix("image ").map(str::to_owned);
         let mounted = not_mounted(mount, &self.guard);
@@ -104,7 +104,7 @@ impl Act for DiskImage {
         // source is not needed if one node sees the disk, because then the other node is being replaced.
         if !self.source.is_empty()
             && At::BOTH.into_iter().all(|at| there(at).is_none())
-            && let Err(state) = format::raw(source[At::First], &self.source)
+            && let Err(state) = format::require_raw(source[At::First], &self.source)
         {
             return state;
         }
@@ -118,10 +118,10 @@ impl Act for DiskImage {
         })
     }
 
-    fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let args = [self.path.clone(), self.mib.to_string(), self.guard.clone(), self.source.clone()];
         // Copying a large image through DRBD takes a while.
-        Ok(vec![Order::new(At::First, Cmd::write_sh(MAKE, args).timeout(Duration::from_secs(6 * 3600)))])
+        Ok(vec![WriteCommand::new(At::First, Cmd::write_sh(MAKE, args).timeout(Duration::from_secs(6 * 3600)))])
     }
 }
 
@@ -143,7 +143,7 @@ mod tests {
             [Output { code: mounted, ..Output::default() }, says.clone(), says]
         };
         let (first, second) = (out(first), out(second));
-        image.judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
+        image.evaluate(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

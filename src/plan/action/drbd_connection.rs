@@ -5,11 +5,11 @@ use serde::{Deserialize, Serialize};
 
 use super::command::{Command, script};
 use super::given::number;
-use super::undoing::Undoing;
+use super::undoing::UndoContext;
 use crate::node::{At, Cmd, Output};
 use crate::pair::cluster::MANAGED;
 use crate::pair::drbd::{self, View};
-use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
+use crate::plan::action::{Act, ProbeOutputs, Settle, State, WriteCommand};
 
 /// A pair-wide action, because the files of both nodes must be identical, and a split brain can be recognised only by
 /// comparing the nodes.
@@ -122,7 +122,7 @@ impl DrbdConnection {
         let is_detach = |line: &str| line.split_whitespace().skip(1).take(2).eq(["detach", minor.as_str()]);
         let detaches = adjustments.map(|commands| commands.text().lines().any(is_detach));
         let has_other_copy =
-            |at: At| detaches != [true; 2] && views[at].device.as_ref().is_some_and(drbd::Device::whole);
+            |at: At| detaches != [true; 2] && views[at].device.as_ref().is_some_and(drbd::Device::is_in_sync);
         if let Some(at) = At::BOTH.into_iter().find(|at| detaches[*at] && !has_other_copy(*at)) {
             bail!(
                 "DRBD would detach the disk of {} on {} while no other copy is ready. Run the install with the old `device`; \
@@ -142,16 +142,16 @@ impl Act for DrbdConnection {
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
         vec![
-            drbd::look(&self.resource, self.minor),
+            drbd::query(&self.resource, self.minor),
             Cmd::read_sh(READ, self.files.clone()),
             Cmd::read_sh(PENDING, [self.resource.clone()]),
         ]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [state, _checksums, _adjustment] = seen.of_both();
         let views = views(state, &self.resource, self.minor);
-        if let Some(state) = trouble(&views, &self.resource, &self.nodes, &self.dialect) {
+        if let Some(state) = permanent_problem(&views, &self.resource, &self.nodes, &self.dialect) {
             return state;
         }
         if let Some(why) = self.mismatch(seen) {
@@ -179,19 +179,19 @@ impl Act for DrbdConnection {
         State::Satisfied
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         const NONE: &str =
             r#"! grep -q "^ *$2: cs:" /proc/drbd 2>/dev/null || grep -q "^ *$2: cs:Unconfigured" /proc/drbd"#;
         let title = format!("take the DRBD resource {} down; its data is kept", self.resource);
         vec![script(title, r#"drbdadm down "$1""#, NONE, [&self.resource, &self.minor.to_string()])]
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [state, _checksums, _adjustment] = seen.of_both();
         let views = views(state, &self.resource, self.minor);
         self.ensure_a_copy_stays(&views, seen)?;
         let args = [self.resource.clone(), self.minor.to_string()];
-        let adjust = Order::both(&Cmd::write_sh(&format!("{MANAGED}{ADJUST}"), args));
+        let adjust = WriteCommand::both(&Cmd::write_sh(&format!("{MANAGED}{ADJUST}"), args));
         // A volume that joins a connected resource gets the default rates from its peer, which has not attached its own disk yet.
         let is_connected = |view: &View| view.device.as_ref().is_some_and(drbd::Device::connected);
         let may_grow = self.minor != drbd::MINOR && views.iter().all(is_connected);
@@ -223,7 +223,12 @@ pub(super) fn views(states: [&Output; 2], resource: &str, minor: u32) -> [View; 
 }
 
 /// Detects problems that neither waiting nor `drbdadm adjust` fixes: a split brain or a failed disk.
-pub(super) fn trouble(views: &[View; 2], resource: &str, nodes: &[String; 2], dialect: &str) -> Option<State> {
+pub(super) fn permanent_problem(
+    views: &[View; 2],
+    resource: &str,
+    nodes: &[String; 2],
+    dialect: &str,
+) -> Option<State> {
     if let (Some(a), Some(b)) = (&views[0].gi, &views[1].gi) {
         let apart = views.iter().all(|v| v.device.as_ref().is_none_or(|d| !d.connected()));
         if apart && a.split_from(b) {
@@ -272,7 +277,7 @@ mod tests {
 
     fn judge(status: [&str; 2], sums: [&str; 2], pending: [&str; 2]) -> State {
         let [a, b] = outputs(status, sums, pending);
-        action().judge(At::First, &ProbeOutputs { outputs: [&a, &b], ..ProbeOutputs::NOTHING })
+        action().evaluate(At::First, &ProbeOutputs { outputs: [&a, &b], ..ProbeOutputs::NOTHING })
     }
 
     const UP: &str = " 0: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate C r-----\n";
@@ -296,7 +301,7 @@ mod tests {
         let refusal = |status: &str, pending: [&str; 2]| {
             let [a, b] = outputs([UP, status], SAME, pending);
             let seen = ProbeOutputs { outputs: [&a, &b], ..ProbeOutputs::NOTHING };
-            action().orders(At::First, &seen).err().map(|error| error.to_string())
+            action().writes(At::First, &seen).err().map(|error| error.to_string())
         };
         assert_eq!(refusal(UP, ["", DETACH]), None);
         assert!(refusal(UP, [DETACH; 2]).is_some());

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 use super::given::{in_words, number};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
-use crate::pair::device::{self, Device, Evidence, Holds, Target};
+use crate::pair::device::{self, Device, DeviceContent, Evidence, Target};
 use crate::pair::refusal::RefusalKind;
-use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
+use crate::plan::action::{Act, ByHand, NodeValue, ProbeOutputs, State, WriteCommand, output_of};
 
 /// The metadata of a resource on both nodes' devices. The action is pair-wide, because a node that has lost its record
 /// of the metadata can recover the record from its peer.
@@ -53,7 +53,7 @@ record
 
 /// What is to be done on one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Todo {
+enum MetadataWork {
     Nothing,
     /// hapair created the metadata, and only the node's record of that is lost. The text names who still has the
     /// record.
@@ -75,7 +75,7 @@ impl DrbdMetadata {
         self.erase[at].trim()
     }
 
-    fn judge_one(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<(Device, Todo), State> {
+    fn evaluate_node(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<(Device, MetadataWork), State> {
         let devices = At::BOTH.map(|at| device::parse(&seen.only(at).text()));
         let name = &self.nodes[at];
         let own = &devices[at];
@@ -86,33 +86,35 @@ impl DrbdMetadata {
             return Err(State::Unknown(format!("{name}: {} is not there yet", own.path)));
         }
         let evidence = evidence(&self.cluster, at, &devices, seen);
-        let todo = match own.holds(self.erase(at), &evidence) {
-            Holds::Ours => Todo::Nothing,
-            Holds::Known(who) => Todo::Record(who),
-            Holds::HalfMade { complete } => Todo::Finish { complete },
-            Holds::Nothing => Todo::Make,
-            Holds::Erasable(what) => Todo::Erase(what),
-            Holds::Foreign { what, next } => {
+        let todo = match own.classify(self.erase(at), &evidence) {
+            DeviceContent::Ours => MetadataWork::Nothing,
+            DeviceContent::Unrecorded(who) => MetadataWork::Record(who),
+            DeviceContent::Interrupted { complete } => MetadataWork::Finish { complete },
+            DeviceContent::Empty => MetadataWork::Make,
+            DeviceContent::Erasable(what) => MetadataWork::Erase(what),
+            DeviceContent::Foreign { what, next } => {
                 return Err(State::refused(RefusalKind::Consent, what, next).only(at, name));
             }
         };
         Ok((devices[at].clone(), todo))
     }
 
-    fn todo(&self, seen: &ProbeOutputs<'_>) -> Result<[(Device, Todo); 2], State> {
-        both(&self.nodes, At::BOTH.map(|at| self.judge_one(at, seen)))
+    fn todo(&self, seen: &ProbeOutputs<'_>) -> Result<[(Device, MetadataWork); 2], State> {
+        combine_results(&self.nodes, At::BOTH.map(|at| self.evaluate_node(at, seen)))
     }
 
-    fn change(&self, at: At, (device, todo): &(Device, Todo)) -> Option<Change> {
+    fn change(&self, at: At, (device, todo): &(Device, MetadataWork)) -> Option<Change> {
         let (node, name, size) = (&self.nodes[at], device.name(), device::bytes(device.size));
         Some(match todo {
-            Todo::Nothing => return None,
-            Todo::Record(who) => Change::new(format!(
+            MetadataWork::Nothing => return None,
+            MetadataWork::Record(who) => Change::new(format!(
                 "record again on {node} that the DRBD metadata on {name} is ours (the record there was lost; known to {who})"
             )),
-            Todo::Finish { .. } => Change::new(format!("finish creating DRBD metadata on {name} of {node}, {size}")),
-            Todo::Make => Change::new(format!("create DRBD metadata on {name} of {node}, {size}")),
-            Todo::Erase(what) => Change::new(format!(
+            MetadataWork::Finish { .. } => {
+                Change::new(format!("finish creating DRBD metadata on {name} of {node}, {size}"))
+            }
+            MetadataWork::Make => Change::new(format!("create DRBD metadata on {name} of {node}, {size}")),
+            MetadataWork::Erase(what) => Change::new(format!(
                 "ERASE {what} on {node} (named by `erase: {}`), then create DRBD metadata there",
                 self.erase(at)
             ))
@@ -130,7 +132,7 @@ pub(super) fn evidence(cluster: &str, at: At, devices: &[Device; 2], seen: &Prob
 }
 
 /// Combines the results of both nodes. Two refusals are merged into one; of two other failures the worse is returned.
-pub(super) fn both<T>(nodes: &[String; 2], found: [Result<T, State>; 2]) -> Result<[T; 2], State> {
+pub(super) fn combine_results<T>(nodes: &[String; 2], found: [Result<T, State>; 2]) -> Result<[T; 2], State> {
     match found {
         [Ok(first), Ok(second)] => Ok([first, second]),
         [Err(State::Refused(first)), Err(State::Refused(second))] => {
@@ -143,11 +145,11 @@ pub(super) fn both<T>(nodes: &[String; 2], found: [Result<T, State>; 2]) -> Resu
 
 /// The probe output that is assumed for a script that is run by hand: the device is empty, or contains something that
 /// the answers allow to be erased. The real probe runs when the script reaches the step.
-pub(super) fn assumed(at: At, target: &Target<'_>, erase: &str) -> Told {
+pub(super) fn assumed_probe(at: At, target: &Target<'_>, erase: &str) -> NodeValue {
     let holds = if erase.is_empty() { "head=zero\ntail=zero".to_owned() } else { format!("serial={erase}\nhead=data") };
-    let (device, node, size) = (target.device, at.index() + 1, device::SMALLEST);
+    let (device, node, size) = (target.device, at.index() + 1, device::MIN_SIZE);
     let text = format!("device={device}\nnode={node}\nkind=block\nsize={size}\n{holds}");
-    Told { text, at, read: device::probe(target) }
+    NodeValue { text, at, read: device::probe(target) }
 }
 
 impl Act for DrbdMetadata {
@@ -159,7 +161,7 @@ impl Act for DrbdMetadata {
         vec![device::probe(&self.target(at))]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let found = match self.todo(seen) {
             Ok(found) => found,
             Err(state) => return state,
@@ -171,30 +173,30 @@ impl Act for DrbdMetadata {
     }
 
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        let told = At::BOTH.map(|at| assumed(at, &self.target(at), self.erase(at)));
-        ByHand::when(self, at, told.each_ref().map(|told| vec![says(told.text.as_str())]), told.to_vec())
+        let told = At::BOTH.map(|at| assumed_probe(at, &self.target(at), self.erase(at)));
+        ByHand::when(self, at, told.each_ref().map(|told| vec![output_of(told.text.as_str())]), told.to_vec())
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some(format!(
             "DRBD's metadata and everything written since stay on {}: an install with the same answers finds them again. To remove them, run `drbdadm wipe-md` or `wipefs` on each node.",
             self.devices.join(" and ")
         ))
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let mut orders = Vec::new();
         let found = self.todo(seen).map_err(|state| anyhow!("must not be done: {state:?}"))?;
         for (at, (device, todo)) in At::BOTH.into_iter().zip(found) {
             let script = match todo {
-                Todo::Nothing => continue,
-                Todo::Record(_) => format!("{MAKE}record\n"),
-                Todo::Make | Todo::Finish { complete: false } => format!("{MAKE}{CREATE}"),
-                Todo::Finish { complete: true } => format!("{MAKE}{RECORD}"),
-                Todo::Erase(_) => format!("{MAKE}{}{CREATE}", device::ERASE),
+                MetadataWork::Nothing => continue,
+                MetadataWork::Record(_) => format!("{MAKE}record\n"),
+                MetadataWork::Make | MetadataWork::Finish { complete: false } => format!("{MAKE}{CREATE}"),
+                MetadataWork::Finish { complete: true } => format!("{MAKE}{RECORD}"),
+                MetadataWork::Erase(_) => format!("{MAKE}{}{CREATE}", device::ERASE),
             };
             let more = [self.dialect.as_str(), self.erase(at)];
-            orders.push(Order::new(at, device::guarded(&self.target(at), &device.raw, &script, &more)));
+            orders.push(WriteCommand::new(at, device::guarded(&self.target(at), &device.raw, &script, &more)));
         }
         Ok(orders)
     }

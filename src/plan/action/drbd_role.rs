@@ -7,7 +7,7 @@ use super::given::number;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::MANAGED;
 use crate::pair::drbd::{self, Role};
-use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
+use crate::plan::action::{Act, ProbeOutputs, Settle, State, WriteCommand};
 
 /// Promotes the resource on this node, once both disks are UpToDate.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -40,10 +40,10 @@ impl Act for DrbdRole {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![drbd::look(&self.resource, self.minor)]
+        vec![drbd::query(&self.resource, self.minor)]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let view = drbd::view(seen.only(at), &self.resource, self.minor);
         let Some(d) = view.device else {
             return State::Unknown(format!("{} is not up yet", self.resource));
@@ -57,7 +57,7 @@ impl Act for DrbdRole {
                 "check `dmesg` on that node and repair the disk, then continue",
             );
         }
-        if !d.whole() {
+        if !d.is_in_sync() {
             return State::Unknown(format!(
                 "{} is not in sync yet: {} {}/{}",
                 self.resource, d.connection, d.disk, d.peer_disk
@@ -66,8 +66,8 @@ impl Act for DrbdRole {
         State::drift(self.title())
     }
 
-    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        Ok(vec![Order::new(at, Cmd::write_sh(&format!("{MANAGED}{PRIMARY}"), [self.resource.clone()]))])
+    fn writes(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        Ok(vec![WriteCommand::new(at, Cmd::write_sh(&format!("{MANAGED}{PRIMARY}"), [self.resource.clone()]))])
     }
 
     fn settle(&self) -> Option<Settle> {
@@ -90,7 +90,7 @@ mod tests {
         let role = DrbdRole { resource: "r0".into(), minor: 0 };
         let out =
             [Output { stdout: format!("version: 8.4.11 (api:1/proto:86-101)\n{line}").into(), ..Output::default() }];
-        role.judge(At::Second, &ProbeOutputs { outputs: [&[], &out], ..ProbeOutputs::NOTHING })
+        role.evaluate(At::Second, &ProbeOutputs { outputs: [&[], &out], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

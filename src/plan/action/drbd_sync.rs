@@ -7,9 +7,9 @@ use super::given::{flag, number};
 use crate::change::{Change, Progress};
 use crate::node::{At, Cmd};
 use crate::pair::drbd::{self, DiskState, Sync, View};
-use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, Settle, State, says};
+use crate::plan::action::{Act, ByHand, ProbeOutputs, Settle, State, WriteCommand, output_of};
 
-use super::drbd_connection::{trouble, views};
+use super::drbd_connection::{permanent_problem, views};
 
 /// Brings both sides to UpToDate.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -110,20 +110,20 @@ impl Act for DrbdSync {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![drbd::look(&self.resource, self.minor)]
+        vec![drbd::query(&self.resource, self.minor)]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [state] = seen.of_both();
         let views = views(state, &self.resource, self.minor);
         let [Some(a), Some(b)] = views.each_ref().map(|v| v.device.as_ref()) else {
             let at = if views[At::First].device.is_none() { At::First } else { At::Second };
             return State::Unknown(format!("{} is not up on {} yet", self.resource, self.nodes[at]));
         };
-        if let Some(state) = trouble(&views, &self.resource, &self.nodes, &self.dialect) {
+        if let Some(state) = permanent_problem(&views, &self.resource, &self.nodes, &self.dialect) {
             return state;
         }
-        if a.whole() && b.whole() {
+        if a.is_in_sync() && b.is_in_sync() {
             return State::Satisfied;
         }
         let [first, second] = &self.nodes;
@@ -193,10 +193,10 @@ impl Act for DrbdSync {
              r-----\n=== gi\n0000000000000004:0:0:0:0:0\n",
             self.minor
         );
-        ByHand::when(self, at, [vec![says(new.as_str())], vec![says(new)]], Vec::new())
+        ByHand::when(self, at, [vec![output_of(new.as_str())], vec![output_of(new)]], Vec::new())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [state] = seen.of_both();
         let views = views(state, &self.resource, self.minor);
         let new = Self::both_inconsistent(&views) && Self::both_fresh(&views);
@@ -206,17 +206,17 @@ impl Act for DrbdSync {
             }
             let args = [self.resource.clone()];
             return Ok(vec![
-                Order::new(At::Second, Cmd::write_sh(FRESH, args.clone())),
-                Order::new(At::First, Cmd::write_sh(&format!("{FRESH}{SKIP}"), args)),
+                WriteCommand::new(At::Second, Cmd::write_sh(FRESH, args.clone())),
+                WriteCommand::new(At::First, Cmd::write_sh(&format!("{FRESH}{SKIP}"), args)),
             ]);
         }
         let rate = self.rate_kib().to_string();
         let args = [self.resource.clone(), self.minor.to_string(), self.dialect.clone(), rate];
-        let mut orders = Order::both(&Cmd::write_sh(RATE, args)).to_vec();
+        let mut orders = WriteCommand::both(&Cmd::write_sh(RATE, args)).to_vec();
         if new {
             let args = [self.resource.clone(), self.dialect.clone(), self.demote.to_string()];
-            orders.push(Order::new(At::Second, Cmd::write_sh(FRESH, args.clone())));
-            orders.push(Order::new(At::First, Cmd::write_sh(&format!("{FRESH}{FULL}"), args)));
+            orders.push(WriteCommand::new(At::Second, Cmd::write_sh(FRESH, args.clone())));
+            orders.push(WriteCommand::new(At::First, Cmd::write_sh(&format!("{FRESH}{FULL}"), args)));
         }
         Ok(orders)
     }
@@ -263,7 +263,7 @@ mod tests {
     }
 
     fn judge(action: &DrbdSync, first: &str, second: &str) -> State {
-        with(first, second, |seen| action.judge(At::First, seen))
+        with(first, second, |seen| action.evaluate(At::First, seen))
     }
 
     const NEW: &str = " 0: cs:Connected ro:Secondary/Secondary ds:Inconsistent/Inconsistent C r-----\n    ns:0 nr:0 dw:0 dr:0 al:8 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:2097052\n=== gi\n0000000000000004:0000000000000000:0000000000000000:0000000000000000:0:0:0:1:0:0:0\n";
@@ -277,7 +277,7 @@ mod tests {
         assert!(
             matches!(judge(&a, NEW, NEW), State::Drift(c) if c.summary == "copy r0 from node1 to node2, at up to 124 MB/s")
         );
-        let orders = with(NEW, NEW, |seen| a.orders(At::First, seen)).expect("orders");
+        let orders = with(NEW, NEW, |seen| a.writes(At::First, seen)).expect("orders");
         assert_eq!(orders.iter().map(|o| o.at).collect::<Vec<_>>(), [At::First, At::Second, At::Second, At::First]);
         assert_eq!(orders[0].cmd.argv[4..], ["r0", "0", "8.4", "122070"]);
         assert!(
@@ -293,7 +293,7 @@ mod tests {
         let progress = change.progress.expect("progress");
         assert_eq!((progress.percent, progress.eta_seconds), (Some(11.0), Some(250)));
         assert_eq!(progress.detail, "7.6 MB/s");
-        let orders = with(SOURCE, TARGET, |seen| a.orders(At::First, seen)).expect("orders");
+        let orders = with(SOURCE, TARGET, |seen| a.writes(At::First, seen)).expect("orders");
         assert_eq!(orders.len(), 2);
         assert!(orders.iter().all(|o| !o.cmd.argv[2].contains("--force")));
     }
@@ -307,7 +307,7 @@ mod tests {
         assert_eq!(judge(&action("full", "8.4"), good, good), State::Satisfied);
         assert!(matches!(judge(&action("full", "8.4"), NEW, ""), State::Unknown(_)));
         for a in [action("full", "8.4"), action("skip", "8.4")] {
-            let orders = with(NEW, USED, |seen| a.orders(At::First, seen)).expect("orders");
+            let orders = with(NEW, USED, |seen| a.writes(At::First, seen)).expect("orders");
             assert!(
                 orders.iter().all(|o| !o.cmd.argv[2].contains("--force") && !o.cmd.argv[2].contains("new-current"))
             );
@@ -318,7 +318,7 @@ mod tests {
     fn skip_only_where_both_are_new() {
         let a = action("skip", "8.4");
         assert!(matches!(judge(&a, NEW, NEW), State::Drift(c) if c.summary.contains("declare")));
-        let orders = with(NEW, NEW, |seen| a.orders(At::First, seen)).expect("orders");
+        let orders = with(NEW, NEW, |seen| a.writes(At::First, seen)).expect("orders");
         assert!(orders[1].cmd.argv[2].contains("new-current-uuid --clear-bitmap"));
         assert!(matches!(judge(&action("skip", "8.0"), NEW, NEW), State::Refused(_)));
     }

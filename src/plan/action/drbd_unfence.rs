@@ -10,7 +10,7 @@ use super::cib::ids;
 use super::drbd_connection::views;
 use super::given::number;
 use super::probe::first_ok;
-use super::{Act, Order, ProbeOutputs, State};
+use super::{Act, ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd};
 use crate::pair::drbd::{self, Device};
 
@@ -32,7 +32,7 @@ impl DrbdUnfence {
     fn stale_ban(&self, seen: &ProbeOutputs<'_>) -> Option<(At, String)> {
         let [state, cib] = seen.of_both();
         let views = views(state, &self.resource, self.minor);
-        let in_sync = views.iter().all(|view| view.device.as_ref().is_some_and(Device::whole));
+        let in_sync = views.iter().all(|view| view.device.as_ref().is_some_and(Device::is_in_sync));
         let (at, cib) = first_ok(cib).filter(|_| in_sync)?;
         // The id that crm-fence-peer.sh gives the ban.
         let id = format!("drbd-fence-by-handler-{0}-drbd-{0}-clone", self.resource);
@@ -46,15 +46,15 @@ impl Act for DrbdUnfence {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![drbd::look(&self.resource, self.minor), Cmd::read(["cibadmin", "-Q", "-o", "configuration"])]
+        vec![drbd::query(&self.resource, self.minor), Cmd::read(["cibadmin", "-Q", "-o", "configuration"])]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         self.stale_ban(seen).map_or(State::Satisfied, |(_, id)| State::drift(format!("remove the constraint {id}")))
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let remove = |(at, id)| Order::new(at, Cmd::write_sh(REMOVE, [self.resource.clone(), id]));
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        let remove = |(at, id)| WriteCommand::new(at, Cmd::write_sh(REMOVE, [self.resource.clone(), id]));
         Ok(self.stale_ban(seen).map(remove).into_iter().collect())
     }
 }
@@ -63,13 +63,14 @@ impl Act for DrbdUnfence {
 mod tests {
     use super::*;
     use crate::node::Output;
-    use crate::plan::action::says;
+    use crate::plan::action::output_of;
 
     #[test]
     fn the_survivor_lifts_the_ban_only_after_the_resync() {
         let lifted_on = |disks: &str| {
-            let drbd = says(format!(" 0: cs:Connected ro:Primary/Secondary ds:{disks} C r-----\n"));
-            let cib = says(r#"<constraints><rsc_location id="drbd-fence-by-handler-r0-drbd-r0-clone"/></constraints>"#);
+            let drbd = output_of(format!(" 0: cs:Connected ro:Primary/Secondary ds:{disks} C r-----\n"));
+            let cib =
+                output_of(r#"<constraints><rsc_location id="drbd-fence-by-handler-r0-drbd-r0-clone"/></constraints>"#);
             let (new, survivor) = ([drbd.clone(), Output { code: 102, ..Output::default() }], [drbd, cib]);
             let seen = ProbeOutputs { outputs: [&new, &survivor], ..ProbeOutputs::NOTHING };
             DrbdUnfence { resource: "r0".to_owned(), minor: 0 }.stale_ban(&seen).map(|(at, _)| at)

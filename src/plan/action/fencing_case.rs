@@ -11,12 +11,14 @@ use serde::{Deserialize, Serialize};
 use super::given::flag;
 use super::no_standby::without_idle_devices;
 use super::wait::views;
-use super::{Order, ProbeOutputs, State, join_ban};
+use super::{ProbeOutputs, State, WriteCommand, join_ban};
 use crate::node::named::Reads;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView, NOT_CONNECTED, ResourceView};
 use crate::pair::drbd;
-use crate::pair::fencing::{Configuration, Fields, Kept, Proof, by_sbd, hash, is_of, lines, look, parse, sbd};
+use crate::pair::fencing::{
+    Configuration, FencingRecords, Fields, Proof, hash, lines, parse, query, record_matches_cib, sbd, uses_sbd,
+};
 use crate::pair::health::Mount;
 use crate::pair::refusal::Refusal;
 use crate::plan::unique;
@@ -26,7 +28,7 @@ const READY: &str = include_str!("../../pair/fencing/ready.sh");
 /// The parameters of a fencing proof, as given in a step.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Trial {
+pub struct FencingTrial {
     /// Names of the nodes.
     pub nodes: [String; 2],
     /// The node that is fenced.
@@ -51,10 +53,10 @@ pub struct Trial {
 /// What both nodes report about a fencing proof.
 #[derive(Debug, Clone)]
 pub struct Observation<'a> {
-    trial: &'a Trial,
+    trial: &'a FencingTrial,
     /// The node that is to be fenced.
     pub victim: At,
-    kept: [Kept; 2],
+    kept: [FencingRecords; 2],
     views: [ClusterView; 2],
     /// The current fencing configuration, in the form in which the records store it.
     pub configuration: String,
@@ -76,16 +78,16 @@ pub enum Stage {
     /// Not tried yet, or tried without effect.
     Open,
     /// The victim was fenced. Lists what has not yet returned to its earlier state.
-    Returning(Vec<String>),
+    Recovering(Vec<String>),
     /// The victim was fenced, and the pair has fully recovered. Contains the resulting proof.
-    Back(Proof),
+    Recovered(Proof),
     /// The wrong machine was fenced.
     Wrong(Refusal),
 }
 
 /// The progress of the proof in which the cluster link is cut.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Cut {
+pub enum LinkCutStage {
     /// Not tried yet, or tried without effect.
     Open,
     /// The named node was fenced. Lists what has not yet returned to its earlier state.
@@ -96,7 +98,7 @@ pub enum Cut {
     Wrong(Refusal),
 }
 
-impl Trial {
+impl FencingTrial {
     /// The node that is to be fenced. Fails with the action's state if `victim` is not a node of the pair.
     pub fn at(&self) -> Result<At, State> {
         let at = At::BOTH.into_iter().find(|at| self.nodes[*at] == self.victim);
@@ -104,7 +106,7 @@ impl Trial {
     }
 
     /// The name of the node that fences the victim.
-    pub fn by(&self) -> &str {
+    pub fn fencer_name(&self) -> &str {
         self.nodes.iter().find(|name| **name != self.victim).map_or("its peer", String::as_str)
     }
 
@@ -116,28 +118,34 @@ impl Trial {
     /// Detects that the wrong machine was fenced, even while the cluster is not running on both nodes. Either the node
     /// that requested the fencing was rebooted, or Pacemaker has stopped on the intended victim after being notified
     /// that the victim was fenced.
-    fn wrong(&self, victim: At, seen: &ProbeOutputs<'_>) -> Option<Refusal> {
+    fn wrong_target(&self, victim: At, seen: &ProbeOutputs<'_>) -> Option<Refusal> {
         let by = victim.peer();
         let outputs = At::BOTH.map(|at| seen.named(at, &probes()));
         let kept = outputs.each_ref().map(|node| parse(&node["fencing"]));
         let attempt = kept[by].attempts.get(&self.victim)?;
-        self.mixed_up(victim, &kept, attempt).or_else(|| {
+        self.fencer_was_fenced(victim, &kept, attempt).or_else(|| {
             let configuration = hash(&outputs[by]["cib"].text(), &kept[by].install).ok()?;
-            attempt.get("configuration").filter(|kept| is_of(kept, &configuration))?;
-            self.ran_on(victim, &kept, attempt, &last_success(&outputs[by]["history"].text(), &self.victim))
+            attempt.get("configuration").filter(|kept| record_matches_cib(kept, &configuration))?;
+            self.victim_kept_running(
+                victim,
+                &kept,
+                attempt,
+                &last_success(&outputs[by]["history"].text(), &self.victim),
+            )
         })
     }
 
-    /// The reads of each node; [`Trial::observe`] expects them from index 0 on.
+    /// The reads of each node; [`FencingTrial::observe`] expects them from index 0 on.
     pub fn reads(&self) -> Vec<Cmd> {
         probes().into_iter().map(|(_, read)| read).collect()
     }
 
-    /// Like [`Trial::observe`], but if that fails and the wrong machine was fenced, the error is a refusal that reports
+    /// Like [`FencingTrial::observe`], but if that fails and the wrong machine was fenced, the error is a refusal that reports
     /// this.
     pub fn watch(&self, seen: &ProbeOutputs<'_>) -> Result<Observation<'_>, State> {
-        self.observe(seen)
-            .map_err(|state| self.at().ok().and_then(|victim| self.wrong(victim, seen)).map_or(state, State::Refused))
+        self.observe(seen).map_err(|state| {
+            self.at().ok().and_then(|victim| self.wrong_target(victim, seen)).map_or(state, State::Refused)
+        })
     }
 
     /// Evaluates the output of the reads. Fails with the action's state if the nodes can't be evaluated yet.
@@ -151,7 +159,7 @@ impl Trial {
             return Err(State::Unknown(match cib.code {
                 127 => "Pacemaker is not installed yet".to_owned(),
                 NOT_CONNECTED => "the cluster is not running yet".to_owned(),
-                code => format!("cibadmin failed with exit code {code} on {}", self.by()),
+                code => format!("cibadmin failed with exit code {code} on {}", self.fencer_name()),
             }));
         }
         let (xml, salt) = (cib.text(), &kept[by].install);
@@ -159,7 +167,7 @@ impl Trial {
         let views = views(outputs.each_ref().map(|node| &node["cluster"]))?
             .map(|view| if self.renews.is_some() { without_idle_devices(view) } else { view });
         let told = At::BOTH.map(|at| sbd::parse(&outputs[at]["sbd"]));
-        let parts = by_sbd(&xml).then(|| told.each_ref().map(|sbd| sbd.as_ref().map_err(Clone::clone)));
+        let parts = uses_sbd(&xml).then(|| told.each_ref().map(|sbd| sbd.as_ref().map_err(Clone::clone)));
         let names = self.nodes.each_ref().map(String::as_str);
         // An unreadable configuration is no reason to fence a node again, but does not count as proved either.
         let configuration = Configuration::new(cib, salt, names, parts).text().map_err(State::Unknown)?;
@@ -181,7 +189,7 @@ impl Trial {
 
 fn probes() -> Reads {
     vec![
-        ("fencing", look()),
+        ("fencing", query()),
         ("cluster", Cmd::read(CRM_MON)),
         ("drbd", Cmd::read(["cat", "/proc/drbd"])),
         ("mounts", Cmd::read(["cat", "/proc/mounts"])),
@@ -190,7 +198,7 @@ fn probes() -> Reads {
         // printed an older one when a node had three events. Read the history of all nodes, so that one query serves
         // both victims.
         ("history", Cmd::read(["stonith_admin", "--history", "*", "--verbose", "--output-as=xml"])),
-        ("sbd", sbd::look()),
+        ("sbd", sbd::query()),
     ]
 }
 
@@ -198,7 +206,7 @@ fn probes() -> Reads {
 fn roles(proc: &str) -> String {
     match drbd::proc(proc).minor(drbd::MINOR) {
         None => "-".to_owned(),
-        Some(device) if device.whole() => format!("{}/{}", device.role, device.peer_role),
+        Some(device) if device.is_in_sync() => format!("{}/{}", device.role, device.peer_role),
         Some(device) => {
             format!("{} {}/{} {}/{}", device.connection, device.disk, device.peer_disk, device.role, device.peer_role)
         }
@@ -208,7 +216,7 @@ fn roles(proc: &str) -> String {
 /// Like `roles`, for the layout with one device per VM. The roles are omitted, because they change when a VM migrates.
 fn all_devices(proc: &str) -> String {
     let devices = drbd::proc(proc).devices;
-    match devices.iter().find(|device| !device.whole()) {
+    match devices.iter().find(|device| !device.is_in_sync()) {
         Some(device) => format!("{} {}/{}", device.connection, device.disk, device.peer_disk),
         None if devices.is_empty() => "-".to_owned(),
         None => format!("UpToDate,{}", devices.len()),
@@ -230,7 +238,7 @@ fn last_success(xml: &str, victim: &str) -> String {
 
 impl Observation<'_> {
     /// The records of the node that requests the fencing.
-    fn by(&self) -> &Kept {
+    fn fencer_records(&self) -> &FencingRecords {
         &self.kept[self.victim.peer()]
     }
 
@@ -249,7 +257,7 @@ impl Observation<'_> {
 
     /// Whether the victim has replaced a machine for which a proof exists.
     pub fn is_replacement(&self) -> bool {
-        self.by().proofs.get(&self.trial.victim).is_some_and(|proof| !proof.is_for(&self.kept[self.victim]))
+        self.fencer_records().proofs.get(&self.trial.victim).is_some_and(|proof| !proof.is_for(&self.kept[self.victim]))
     }
 
     /// Ids of the bans that keep VMs off a replacement node.
@@ -271,7 +279,7 @@ impl Observation<'_> {
     /// The record of the attempt for the current configuration. The fencing node's record is preferred, because it also
     /// contains the duration of the fencing.
     fn attempt(&self) -> Option<&Fields> {
-        [self.by(), &self.kept[self.victim]]
+        [self.fencer_records(), &self.kept[self.victim]]
             .into_iter()
             .filter_map(|kept| kept.attempts.get(&self.trial.victim))
             .filter(|attempt| attempt.get("machine").is_none_or(|id| *id == self.kept[self.victim].machine))
@@ -287,8 +295,10 @@ impl Observation<'_> {
         }
         let Some(attempt) = self.attempt() else { return Stage::Open };
         let field = |key: &str| attempt.get(key).map_or("", String::as_str);
-        let wrong = self.trial.mixed_up(self.victim, &self.kept, attempt);
-        if let Some(wrong) = wrong.or_else(|| self.trial.ran_on(self.victim, &self.kept, attempt, &self.fenced)) {
+        let wrong = self.trial.fencer_was_fenced(self.victim, &self.kept, attempt);
+        if let Some(wrong) =
+            wrong.or_else(|| self.trial.victim_kept_running(self.victim, &self.kept, attempt, &self.fenced))
+        {
             return Stage::Wrong(wrong);
         }
         let ran_on = self.kept[self.victim].boot == field("old-boot");
@@ -296,25 +306,29 @@ impl Observation<'_> {
             return Stage::Open;
         }
         let missing = self.missing(attempt);
-        if missing.is_empty() { Stage::Back(self.proves(attempt)) } else { Stage::Returning(missing) }
+        if missing.is_empty() { Stage::Recovered(self.proof_from(attempt)) } else { Stage::Recovering(missing) }
     }
 
-    pub fn cut(&self) -> Cut {
+    pub fn cut(&self) -> LinkCutStage {
         match (self.stage(), self.attempt()) {
-            (Stage::Proved(_) | Stage::Skipped | Stage::Back(_), _) => Cut::Over,
-            (_, None) => Cut::Open,
+            (Stage::Proved(_) | Stage::Skipped | Stage::Recovered(_), _) => LinkCutStage::Over,
+            (_, None) => LinkCutStage::Open,
             // The proof was left to an explicit fencing request, or cutting the link is not possible here.
-            (_, Some(attempt)) if attempt.get("way").is_none_or(|way| way != "cut") => Cut::Over,
-            (_, Some(attempt)) if attempt.contains_key("cut-not") => Cut::Over,
-            (Stage::Wrong(wrong), _) => Cut::Wrong(wrong),
-            (Stage::Returning(missing), _) => Cut::Returning(self.trial.victim.clone(), missing),
+            (_, Some(attempt)) if attempt.get("way").is_none_or(|way| way != "cut") => LinkCutStage::Over,
+            (_, Some(attempt)) if attempt.contains_key("cut-not") => LinkCutStage::Over,
+            (Stage::Wrong(wrong), _) => LinkCutStage::Wrong(wrong),
+            (Stage::Recovering(missing), _) => LinkCutStage::Returning(self.trial.victim.clone(), missing),
             (Stage::Open, Some(attempt)) => {
                 let ordered = attempt.get("ordered").is_some_and(|word| word == "yes");
-                if !ordered || attempt.get("own-boot") == Some(&self.by().boot) {
-                    return Cut::Open;
+                if !ordered || attempt.get("own-boot") == Some(&self.fencer_records().boot) {
+                    return LinkCutStage::Open;
                 }
                 let missing = self.missing(attempt);
-                if missing.is_empty() { Cut::Over } else { Cut::Returning(self.trial.by().to_owned(), missing) }
+                if missing.is_empty() {
+                    LinkCutStage::Over
+                } else {
+                    LinkCutStage::Returning(self.trial.fencer_name().to_owned(), missing)
+                }
             }
         }
     }
@@ -353,7 +367,7 @@ impl Observation<'_> {
         // Devices that the cluster is about to start are no obstacle: a separate command waits for them.
         let (starting, devices): (Vec<_>, Vec<_>) = view.fencing_devices().partition(|device| device.will_start());
         if !devices.is_empty() {
-            let devices: Vec<String> = devices.iter().map(|device| device.top().to_owned()).collect();
+            let devices: Vec<String> = devices.iter().map(|device| device.top_level_id().to_owned()).collect();
             found.extend(view.missing_resources(&devices));
         } else if starting.is_empty() {
             found.push("the CIB has no fencing device".to_owned());
@@ -373,29 +387,30 @@ impl Observation<'_> {
 
     /// A command that waits for fencing devices that are not running yet. That happens after a change of their
     /// parameters, or when a device timed out on a node that was busy with the previous proof.
-    pub fn wait_for_devices(&self) -> Option<Order> {
+    pub fn wait_for_devices(&self) -> Option<WriteCommand> {
         let starting: Vec<&ResourceView> = self.view().fencing_devices().filter(|device| device.will_start()).collect();
         let wait = Cmd::write_sh(READY, starting.iter().map(|device| &device.id)).timeout(Duration::from_secs(660));
-        (!starting.is_empty()).then(|| Order::new(self.victim.peer(), wait))
+        (!starting.is_empty()).then(|| WriteCommand::new(self.victim.peer(), wait))
     }
 
     /// Whether the other node's proof must come first: the second node is fenced only after the first.
     pub fn waits_for_other(&self) -> bool {
-        self.victim == At::Second && self.proof_of(self.trial.by()).is_none()
+        self.victim == At::Second && self.proof_of(self.trial.fencer_name()).is_none()
     }
 
     /// The resources that fencing the victim would kill: all except fencing devices and clones.
     pub fn vms_on_victim(&self) -> Vec<String> {
-        let there = self.mortal().filter(|resource| resource.nodes.iter().any(|node| node == &self.trial.victim));
+        let there =
+            self.guest_resources().filter(|resource| resource.nodes.iter().any(|node| node == &self.trial.victim));
         there.map(|resource| resource.id.clone()).collect()
     }
 
     /// Whether any resource is running that fencing one of the nodes would kill.
     pub fn runs_vms(&self) -> bool {
-        self.mortal().any(|resource| !resource.nodes.is_empty())
+        self.guest_resources().any(|resource| !resource.nodes.is_empty())
     }
 
-    fn mortal(&self) -> impl Iterator<Item = &ResourceView> {
+    fn guest_resources(&self) -> impl Iterator<Item = &ResourceView> {
         self.view()
             .resources
             .iter()
@@ -403,8 +418,8 @@ impl Observation<'_> {
     }
 
     /// The record of an attempt that is about to start.
-    pub fn note(&self) -> String {
-        let (victim, by) = (&self.kept[self.victim], self.by());
+    pub fn attempt_record(&self) -> String {
+        let (victim, by) = (&self.kept[self.victim], self.fencer_records());
         let yes = |at: At| if self.mounted[at] { "yes" } else { "no" };
         lines(&[
             ("configuration", &self.configuration),
@@ -422,18 +437,18 @@ impl Observation<'_> {
     }
 
     /// The record that the proof is skipped.
-    pub fn skip(&self) -> String {
+    pub fn skip_record(&self) -> String {
         lines(&[("date", &self.kept[0].now), ("configuration", &self.configuration)])
     }
 
-    fn proves(&self, attempt: &Fields) -> Proof {
+    fn proof_from(&self, attempt: &Fields) -> Proof {
         let field = |key: &str| attempt.get(key).cloned().unwrap_or_default();
-        let by = self.by();
+        let by = self.fencer_records();
         let began: Option<u64> = field("uptime").parse().ok();
         let seconds: Option<u64> = field("seconds").parse().ok();
         Proof {
             victim: self.trial.victim.clone(),
-            by: self.trial.by().to_owned(),
+            by: self.trial.fencer_name().to_owned(),
             method: self.trial.method.clone(),
             cut: field("way") == "cut",
             date: by.now.clone(),

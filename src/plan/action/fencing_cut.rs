@@ -11,13 +11,13 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
-use super::fencing_case::{Cut, Trial};
-use super::fencing_shot::{FencingShot, unanswered};
+use super::fencing_case::{FencingTrial, LinkCutStage};
+use super::fencing_shot::{FencingShot, observation_error};
 use super::wait::waiting;
-use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
+use super::{Act, ByHand, ProbeOutputs, Settle, State, WriteCommand};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
-use crate::pair::fencing::keep;
+use crate::pair::fencing::save_record;
 
 const CUT: &str = concat!(include_str!("../../pair/fencing/device_time.sh"), include_str!("../../pair/fencing/cut.sh"));
 /// Drills use the same script to cut links.
@@ -30,7 +30,7 @@ const SECONDS: u64 = 300;
 
 /// Proves that the cluster fences a node by itself while the link is cut.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct FencingCut(pub Trial);
+pub struct FencingCut(pub FencingTrial);
 
 impl Act for FencingCut {
     fn title(&self) -> String {
@@ -45,7 +45,7 @@ impl Act for FencingCut {
         self.0.reads()
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         if self.0.skip || self.0.method == "ssh" {
             return State::Satisfied;
         }
@@ -54,17 +54,17 @@ impl Act for FencingCut {
             Err(state) => return state,
         };
         match found.cut() {
-            Cut::Over => State::Satisfied,
-            Cut::Wrong(wrong) => State::Refused(wrong),
-            Cut::Returning(who, missing) => {
+            LinkCutStage::Over => State::Satisfied,
+            LinkCutStage::Wrong(wrong) => State::Refused(wrong),
+            LinkCutStage::Returning(who, missing) => {
                 waiting(&format!("the cluster switched {who} off; wait until everything is as before"), &missing)
             }
             // Either node may lose, and no VM is killed for a proof. Leave the proof to an explicit request, before
             // which the VMs are migrated away.
-            Cut::Open if found.runs_vms() => State::Satisfied,
+            LinkCutStage::Open if found.runs_vms() => State::Satisfied,
             // After a node was replaced, don't put the surviving node at risk either.
-            Cut::Open if found.is_replacement() => State::Satisfied,
-            Cut::Open => {
+            LinkCutStage::Open if found.is_replacement() => State::Satisfied,
+            LinkCutStage::Open => {
                 let obstacles = found.obstacles();
                 if !obstacles.is_empty() {
                     return State::Unknown(format!(
@@ -87,30 +87,31 @@ impl Act for FencingCut {
         Ok(ByHand::default())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let found = self.0.observe(seen).map_err(unanswered)?;
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        let found = self.0.observe(seen).map_err(observation_error)?;
         // The node was already fenced, so only waiting remains.
-        if matches!(found.cut(), Cut::Returning(..)) {
+        if matches!(found.cut(), LinkCutStage::Returning(..)) {
             return Ok(Vec::new());
         }
         let obstacles = found.obstacles();
         if !obstacles.is_empty() {
             bail!("the pair is not healthy: {}", obstacles.join("; "));
         }
-        let (file, note) = (self.0.file("trying"), format!("{}way=cut\n", found.note()));
+        let (file, note) = (self.0.file("trying"), format!("{}way=cut\n", found.attempt_record()));
         // The fencing devices must be running as soon as the link is cut.
         let mut orders = Vec::from_iter(found.wait_for_devices());
-        orders.extend(Order::both(&keep(&file, &note, "")));
-        let words = [&self.0.victim, &file, &SECONDS.to_string(), LINK, UNLINK, self.0.by()].map(str::to_owned);
+        orders.extend(WriteCommand::both(&save_record(&file, &note, "")));
+        let words =
+            [&self.0.victim, &file, &SECONDS.to_string(), LINK, UNLINK, self.0.fencer_name()].map(str::to_owned);
         let links = self.0.links.iter().filter(|address| !address.is_empty());
         let cuts = links.flat_map(|address| [address.clone(), "udp".to_owned()]);
         let cut = Cmd::write_sh(CUT, words.into_iter().chain(cuts)).timeout(Duration::from_secs(SECONDS + 120));
-        orders.push(Order::new(found.victim.peer(), cut));
+        orders.push(WriteCommand::new(found.victim.peer(), cut));
         Ok(orders)
     }
 
-    fn sign(&self) -> Option<(At, Cmd)> {
-        FencingShot(self.0.clone()).sign()
+    fn readiness_probe(&self) -> Option<(At, Cmd)> {
+        FencingShot(self.0.clone()).readiness_probe()
     }
 
     fn settle(&self) -> Option<Settle> {

@@ -14,14 +14,14 @@ use serde::{Deserialize, Serialize};
 
 use super::given::flag;
 use super::probe::first_ok;
-use super::{Act, ByHand, Order, ProbeOutputs, State, says};
+use super::{Act, ByHand, ProbeOutputs, State, WriteCommand, output_of};
 use crate::node::{At, Cmd};
-use crate::pair::fencing::{look, parse};
+use crate::pair::fencing::{parse, query};
 
 /// The id of the set that overrides the device's own delay.
 pub const SET: &str = "hapair-fencing-delay";
 /// The id of the property set that contains `priority-fencing-delay`.
-const HEAD_START: &str = "hapair-head-start";
+const PRIORITY_DELAY_SET: &str = "hapair-head-start";
 /// Seconds added to the device's measured time. The favoured node may first have to elect itself controller, and wait
 /// for the device's monitor operation.
 const MARGIN: u64 = 4;
@@ -109,7 +109,7 @@ impl FencingDelay {
             )
         };
         format!(
-            r#"<configuration><crm_config><cluster_property_set id="{HEAD_START}"><nvpair id="{HEAD_START}-own" name="priority-fencing-delay" value="{seconds}s"/></cluster_property_set></crm_config><resources>{}</resources></configuration>"#,
+            r#"<configuration><crm_config><cluster_property_set id="{PRIORITY_DELAY_SET}"><nvpair id="{PRIORITY_DELAY_SET}-own" name="priority-fencing-delay" value="{seconds}s"/></cluster_property_set></crm_config><resources>{}</resources></configuration>"#,
             self.priorities().map(device).collect::<String>()
         )
     }
@@ -121,17 +121,17 @@ impl Act for FencingDelay {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![Cmd::read(["cibadmin", "-Q", "-o", "configuration"]), look()]
+        vec![Cmd::read(["cibadmin", "-Q", "-o", "configuration"]), query()]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [cib, _record] = seen.of_both();
         let text = first_ok(cib).map(|(_, cib)| cib.text()).unwrap_or_default();
         let Ok(cib) = Document::parse(&text) else {
             return State::Unknown("the cluster is not running yet".to_owned());
         };
         let (best, enough) = self.wanted(seen);
-        let has_head_start = value(&cib, &format!("{HEAD_START}-own")).is_some_and(|now| enough.contains(&now));
+        let has_head_start = value(&cib, &format!("{PRIORITY_DELAY_SET}-own")).is_some_and(|now| enough.contains(&now));
         let has_no_tie =
             self.priorities().all(|(id, priority)| value(&cib, &format!("{id}-tie-priority")) == Some(priority));
         let has_no_delay = overridden(&cib).unwrap_or_default() == self.device
@@ -145,10 +145,15 @@ impl Act for FencingDelay {
 
     /// A manual install has no measurements.
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        ByHand::when(self, at, [vec![says("<configuration/>"), says("")], vec![says(""), says("")]], Vec::new())
+        ByHand::when(
+            self,
+            at,
+            [vec![output_of("<configuration/>"), output_of("")], vec![output_of(""), output_of("")]],
+            Vec::new(),
+        )
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [cib, _record] = seen.of_both();
         let (at, cib) = first_ok(cib).context("the cluster does not answer")?;
         let text = cib.text();
@@ -159,7 +164,7 @@ impl Act for FencingDelay {
         }
         let load = Cmd::write(["cibadmin", "-M", "-c", "-o", "configuration", "--xml-pipe"]);
         commands.push(load.stdin(self.objects(self.wanted(seen).0)));
-        Ok(commands.into_iter().map(|cmd| Order::new(at, cmd)).collect())
+        Ok(commands.into_iter().map(|cmd| WriteCommand::new(at, cmd)).collect())
     }
 }
 
@@ -179,9 +184,9 @@ mod tests {
             );
             fields.split(' ').map(|field| format!("fencing-node{number}.proved {field}\n")).collect::<String>()
         };
-        let outputs = [says(cib), says(proofs.iter().enumerate().map(record).collect::<String>())];
+        let outputs = [output_of(cib), output_of(proofs.iter().enumerate().map(record).collect::<String>())];
         let seen = ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING };
-        match delay.judge(At::First, &seen) {
+        match delay.evaluate(At::First, &seen) {
             State::Drift(change) => change.summary.rsplit(": ").next().unwrap_or_default().to_owned(),
             state => format!("{state:?}"),
         }

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use super::given::{flag, limit, number, words};
 use super::probe::first_ok;
 use super::wait::{views, waiting};
-use super::{Act, Order, ProbeOutputs, Settle, State, no_standby};
+use super::{Act, ProbeOutputs, Settle, State, WriteCommand, no_standby};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView};
-use crate::pair::fencing::object::{Object, WATCHDOG, beside, is_ours, objects};
+use crate::pair::fencing::object::{FencingObject, WATCHDOG, is_ours, objects, unwanted};
 
 /// Fencing that is enabled, with devices that run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -33,7 +33,7 @@ pub struct FencingDevice {
 
 /// Lists what keeps the pair from fencing, as one node sees it. The devices in `left` are to be removed, so they don't
 /// have to run.
-pub(super) fn missing(view: &ClusterView, left: &[&Object]) -> Vec<String> {
+pub(super) fn missing(view: &ClusterView, left: &[&FencingObject]) -> Vec<String> {
     let mut missing = Vec::new();
     if !view.fencing_enabled {
         missing.push("stonith-enabled is false".to_owned());
@@ -60,21 +60,21 @@ fn knows_device(list: &str) -> bool {
         .any(|line| line.starts_with(|first: char| ('1'..='9').contains(&first)) && line.contains(" fence device"))
 }
 
-fn tops(view: &ClusterView, left: &[&Object]) -> Vec<String> {
+fn tops(view: &ClusterView, left: &[&FencingObject]) -> Vec<String> {
     let stays = |id: &str| left.iter().all(|object| object.id != id);
-    view.fencing_devices().filter(|device| stays(&device.id)).map(|device| device.top().to_owned()).collect()
+    view.fencing_devices().filter(|device| stays(&device.id)).map(|device| device.top_level_id().to_owned()).collect()
 }
 
 impl FencingDevice {
     /// The fencing objects in the CIB, from the first node that answers.
-    fn objects(seen: &ProbeOutputs<'_>) -> Result<Vec<Object>, State> {
+    fn objects(seen: &ProbeOutputs<'_>) -> Result<Vec<FencingObject>, State> {
         let [_crm_mon, _device_list, cib] = seen.of_both();
         let (_, cib) = first_ok(cib).ok_or_else(|| State::Unknown("the CIB can't be read".to_owned()))?;
         objects(&cib.text()).map_err(State::Unknown)
     }
 
     /// Refuses fencing that is not in the answers and that the cluster would keep using.
-    fn refused(left: &[&Object]) -> State {
+    fn refused(left: &[&FencingObject]) -> State {
         let what: Vec<String> = left.iter().map(|object| format!("{}: {}", object.words, object.does)).collect();
         let commands: Vec<&str> = left.iter().flat_map(|object| &object.removal).map(String::as_str).collect();
         State::failed(
@@ -90,15 +90,15 @@ impl FencingDevice {
         )
     }
 
-    fn may_remove(&self, left: &[&Object]) -> bool {
+    fn may_remove(&self, left: &[&FencingObject]) -> bool {
         self.replace && left.iter().all(|object| is_ours(&object.id, self.nodes.each_ref().map(String::as_str)))
     }
 
     fn missing(
         &self,
         view: &ClusterView,
-        objects: &[Object],
-        left: &[&Object],
+        objects: &[FencingObject],
+        left: &[&FencingObject],
         seen: &ProbeOutputs<'_>,
     ) -> Vec<String> {
         let [_crm_mon, device_list, _cib] = seen.of_both();
@@ -131,7 +131,7 @@ impl Act for FencingDevice {
         ]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [crm_mon, _device_list, _cib] = seen.of_both();
         let [view, _] = match views(crm_mon) {
             Ok(views) => views,
@@ -146,7 +146,7 @@ impl Act for FencingDevice {
             Ok(objects) => objects,
             Err(state) => return state,
         };
-        let left = beside(&objects, &self.objects);
+        let left = unwanted(&objects, &self.objects);
         let missing = self.missing(&view, &objects, &left, seen);
         if missing.is_empty() {
             let words: Vec<&str> = left.iter().map(|object| object.words.as_str()).collect();
@@ -157,7 +157,7 @@ impl Act for FencingDevice {
             };
         }
         let tops = tops(&view, &left);
-        let hopeless = if tops.is_empty() { Vec::new() } else { view.hopeless(&tops, &[]) };
+        let hopeless = if tops.is_empty() { Vec::new() } else { view.permanent_problems(&tops, &[]) };
         if !hopeless.is_empty() {
             return State::failed(
                 hopeless.join("; "),
@@ -167,16 +167,16 @@ impl Act for FencingDevice {
         waiting("wait for fencing", &missing)
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [crm_mon, _device_list, _cib] = seen.of_both();
         let (Ok([view, _]), Ok(objects)) = (views(crm_mon), Self::objects(seen)) else { return Ok(Vec::new()) };
-        let left = beside(&objects, &self.objects);
+        let left = unwanted(&objects, &self.objects);
         let is_due = self.may_remove(&left) && self.missing(&view, &objects, &left, seen).is_empty();
         let commands = left.iter().filter(|_| is_due).flat_map(|object| &object.removal);
-        Ok(commands.map(|line| Order::new(At::First, Cmd::write_sh(line, [""; 0]))).collect())
+        Ok(commands.map(|line| WriteCommand::new(At::First, Cmd::write_sh(line, [""; 0]))).collect())
     }
 
-    fn in_parts(&self) -> bool {
+    fn is_incremental(&self) -> bool {
         self.replace
     }
 
@@ -213,7 +213,7 @@ mod tests {
         };
         let out = |text: &str| Output { code: 0, stdout: text.into(), stderr: Vec::new() };
         let outputs = [out(xml), out(can), out(cib)];
-        device.judge(At::First, &ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING })
+        device.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING })
     }
 
     fn judge(xml: &str, can: &str) -> State {

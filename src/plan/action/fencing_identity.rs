@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::given::flag;
-use super::{Act, ByHand, Order, ProbeOutputs, State};
+use super::{Act, ByHand, ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd, Output};
 use crate::pair::fencing::identity::{self, Query};
-use crate::pair::fencing::{self, Fields, Proof, is_of, keep};
+use crate::pair::fencing::{self, Fields, Proof, record_matches_cib, save_record};
 
 const RECORD: &str = "fencing.bmcs";
 /// Querying a BMC takes seconds, so the script runs the query only if the logins differ from the recorded ones and a
@@ -85,7 +85,7 @@ impl FencingIdentity {
 
     /// The remaining writes, and whether they include proofs. The BMC records are written last, so that a run after an
     /// interruption still finds the old records.
-    fn missing(&self, seen: &ProbeOutputs<'_>) -> Option<(Vec<Order>, bool)> {
+    fn missing(&self, seen: &ProbeOutputs<'_>) -> Option<(Vec<WriteCommand>, bool)> {
         let (kept, bmcs) = (At::BOTH.map(|at| fencing::parse(output(seen, at, 0))), self.bmcs(seen));
         let cib = At::BOTH.into_iter().map(|at| output(seen, at, 1)).find(|cib| cib.ok())?.text();
         let devices: Vec<&str> = bmcs.iter().map(|bmc| bmc.device.as_str()).collect();
@@ -98,7 +98,7 @@ impl FencingIdentity {
         let mut orders = Vec::new();
         for (at, victim) in At::BOTH.into_iter().flat_map(|at| self.nodes.iter().map(move |victim| (at, victim))) {
             let (proof, record) = (kept[at].proofs.get(victim)?, Self::record(at, seen));
-            if !is_of(&proof.configuration, &live) {
+            if !record_matches_cib(&proof.configuration, &live) {
                 let old = record
                     .get("configuration")
                     .filter(|_| record.get("rest") == Some(&rest) && bmcs.iter().all(is_same))?;
@@ -106,7 +106,7 @@ impl FencingIdentity {
                     configuration: format!("{live}{}", proof.configuration.strip_prefix(old)?),
                     ..proof.clone()
                 };
-                orders.push(Order::new(at, keep(&format!("fencing-{victim}.proved"), &proof.text(), "")));
+                orders.push(WriteCommand::new(at, save_record(&format!("fencing-{victim}.proved"), &proof.text(), "")));
             }
         }
         let (has_proofs, logins) = (!orders.is_empty(), self.logins());
@@ -116,7 +116,8 @@ impl FencingIdentity {
             fields.extend(own.filter_map(|bmc| Some((bmc.device.as_str(), bmc.machine.as_deref()?))));
             let text = fencing::lines(&fields);
             orders.extend(
-                (output(seen, at, 2).text() != text).then(|| Order::new(at, fencing::keep_secret(RECORD, text))),
+                (output(seen, at, 2).text() != text)
+                    .then(|| WriteCommand::new(at, fencing::save_secret_record(RECORD, text))),
             );
         }
         (!orders.is_empty() && !self.only_check).then_some((orders, has_proofs))
@@ -124,7 +125,7 @@ impl FencingIdentity {
 }
 
 fn output<'a>(seen: &'a ProbeOutputs<'_>, at: At, index: usize) -> &'a Output {
-    seen.outputs[at].get(index).unwrap_or(Output::NOT_ASKED)
+    seen.outputs[at].get(index).unwrap_or(Output::NOT_RUN)
 }
 
 impl Act for FencingIdentity {
@@ -139,15 +140,15 @@ impl Act for FencingIdentity {
             Cmd::read_sh(IF_NEW, &query.argv).stdin(input).secret(true).timeout(Duration::from_secs(180))
         };
         let (queries, record) = (&self.queries()[at], Cmd::read(["cat", &format!("/var/lib/hapair/{RECORD}")]));
-        let known = [fencing::look(), Cmd::read(["cibadmin", "-Q", "-o", "configuration"]), record];
+        let known = [fencing::query(), Cmd::read(["cibadmin", "-Q", "-o", "configuration"]), record];
         known.into_iter().filter(|_| !queries.is_empty()).chain(queries.iter().map(ask)).collect()
     }
 
-    fn judges_silence(&self) -> bool {
+    fn evaluates_timeouts(&self) -> bool {
         true
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let bmcs = self.bmcs(seen);
         let is_peers = |bmc: &&Bmc| {
             let is_other = bmc.machine.is_some() && bmc.recorded.is_some() && bmc.machine != bmc.recorded;
@@ -178,7 +179,7 @@ impl Act for FencingIdentity {
         Ok(ByHand::default())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         Ok(self.missing(seen).unwrap_or_default().0)
     }
 }

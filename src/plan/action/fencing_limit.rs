@@ -11,15 +11,15 @@ use serde::{Deserialize, Serialize};
 use super::fencing_delay::value;
 use super::given::{flag, number, words};
 use super::probe::first_ok;
-use super::{Act, ByHand, Order, ProbeOutputs, State};
+use super::{Act, ByHand, ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd};
-use crate::pair::fencing::{hash, is_of, keep, look, parse};
+use crate::pair::fencing::{hash, parse, query, record_matches_cib, save_record};
 
 /// The suffix that is appended to a device's id to form the id of the attribute set.
 pub const SET: &str = "-measured-limit";
 /// The timeout in seconds for a level that has not been timed yet. It is also the longest timeout that gives the next
 /// level a chance before OCFS2 resets the survivor.
-const GENEROUS: u64 = 100;
+const UNMEASURED_TIMEOUT: u64 = 100;
 /// The file that stores the seconds added to the default timeout. A node that was reset by its watchdog waits that much
 /// longer for its fencing to be reported.
 const ADDED: &str = "fencing-added";
@@ -49,7 +49,7 @@ impl FencingLimit {
     /// The timeout for a device that took `seconds` in its proof.
     fn for_time(&self, seconds: u64) -> u64 {
         let limit = match (self.followed, self.shared) {
-            (true, true) => (2 * seconds).min(GENEROUS),
+            (true, true) => (2 * seconds).min(UNMEASURED_TIMEOUT),
             (true, false) => 2 * seconds,
             // An agent polls twenty times for a machine that does not power on again.
             (false, _) => 4 * seconds,
@@ -64,11 +64,11 @@ impl FencingLimit {
         let proofs = || kept.iter().flat_map(|kept| kept.proofs.values());
         let timed = self.for_time(proofs().filter_map(|proof| proof.device_seconds).max().unwrap_or(0));
         let is_settled = kept.iter().any(|kept| {
-            let holds = |recorded: &str| hash(cib, &kept.install).is_ok_and(|now| is_of(recorded, &now));
+            let holds = |recorded: &str| hash(cib, &kept.install).is_ok_and(|now| record_matches_cib(recorded, &now));
             kept.proofs.values().filter(|proof| holds(&proof.configuration)).count() == 2
                 || kept.skipped.as_ref().is_some_and(|skipped| holds(&skipped.configuration))
         });
-        (if is_settled || self.skip { timed } else { timed.max(GENEROUS) }, timed - self.usual)
+        (if is_settled || self.skip { timed } else { timed.max(UNMEASURED_TIMEOUT) }, timed - self.usual)
     }
 }
 
@@ -79,10 +79,10 @@ impl Act for FencingLimit {
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
         let added = Cmd::read(["cat", &format!("/var/lib/hapair/{ADDED}")]);
-        vec![Cmd::read(["cibadmin", "-Q", "-o", "configuration"]), look(), added]
+        vec![Cmd::read(["cibadmin", "-Q", "-o", "configuration"]), query(), added]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [cib, _record, notes] = seen.of_both();
         let text = first_ok(cib).map(|(_, cib)| cib.text()).unwrap_or_default();
         let Ok(cib) = Document::parse(&text) else {
@@ -107,7 +107,7 @@ impl Act for FencingLimit {
         Ok(ByHand::default())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [cib, _record, _added] = seen.of_both();
         let (at, cib) = first_ok(cib).context("the cluster does not answer")?;
         let (limit, added) = self.wanted(&cib.text(), seen);
@@ -118,13 +118,16 @@ impl Act for FencingLimit {
         };
         let objects = format!("<resources>{}</resources>", self.devices.iter().map(device).collect::<String>());
         let load = Cmd::write(["cibadmin", "-M", "-c", "-o", "resources", "--xml-pipe"]).stdin(objects);
-        Ok(Order::both(&keep(ADDED, &format!("{added}\n"), "")).into_iter().chain([Order::new(at, load)]).collect())
+        Ok(WriteCommand::both(&save_record(ADDED, &format!("{added}\n"), ""))
+            .into_iter()
+            .chain([WriteCommand::new(at, load)])
+            .collect())
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::says;
+    use super::super::output_of;
     use super::*;
 
     fn judge(usual: u64, shared: bool, times: &[u64]) -> String {
@@ -136,8 +139,9 @@ mod tests {
             );
             fields.split(' ').map(|field| format!("fencing-node{number}.proved {field}\n")).collect::<String>()
         };
-        let outputs = [says("<c/>"), says(times.iter().enumerate().map(record).collect::<String>()), says("")];
-        match limit.judge(At::First, &ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING }) {
+        let outputs =
+            [output_of("<c/>"), output_of(times.iter().enumerate().map(record).collect::<String>()), output_of("")];
+        match limit.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING }) {
             State::Drift(change) => change.summary.rsplit(": ").next().unwrap_or_default().to_owned(),
             state => format!("{state:?}"),
         }

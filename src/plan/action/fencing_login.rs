@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Act, ProbeOutputs, State};
 use crate::node::{At, Cmd, Output};
-use crate::pair::fencing::login::{Login, judge, read};
+use crate::pair::fencing::login::{Login, evaluate, read};
 
 /// Checks that the BMCs accept their user and password. Changes nothing.
 #[derive(Clone, Serialize, Deserialize)]
@@ -52,20 +52,20 @@ impl Act for FencingLogin {
         self.list().unwrap_or_default().into_iter().map(read).collect()
     }
 
-    fn judges_silence(&self) -> bool {
+    fn evaluates_timeouts(&self) -> bool {
         true
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         // The text of a JSON error may quote what could not be parsed.
         let Ok(bmcs) = self.list() else {
             return State::Unknown("the BMCs can't be determined from the answers".to_owned());
         };
         let mut state = State::Satisfied;
-        let outputs = seen.outputs[at].iter().chain(std::iter::repeat(Output::NOT_ASKED));
+        let outputs = seen.outputs[at].iter().chain(std::iter::repeat(Output::NOT_RUN));
         for (bmc, output) in bmcs.iter().zip(outputs) {
-            match judge(output, &bmc.address, &bmc.user, &self.target) {
-                Login::Works | Login::HasMore => {}
+            match evaluate(output, &bmc.address, &bmc.user, &self.target) {
+                Login::Works | Login::Overprivileged => {}
                 Login::NotTried(package) => state = State::Unknown(format!("{package} is not installed yet")),
                 Login::Fails(what, next) => return State::preflight(what, next),
             }
@@ -83,7 +83,7 @@ mod tests {
     fn judged(login: &FencingLogin, texts: &[&str]) -> State {
         let outputs: Vec<Output> =
             texts.iter().map(|text| Output { stdout: (*text).into(), ..Output::default() }).collect();
-        login.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
+        login.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     fn login(devices: &[&str]) -> FencingLogin {

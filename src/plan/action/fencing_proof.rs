@@ -3,14 +3,14 @@
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
-use super::fencing_case::{Stage, Trial};
-use super::{Act, ByHand, Order, ProbeOutputs, State};
+use super::fencing_case::{FencingTrial, Stage};
+use super::{Act, ByHand, ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd};
-use crate::pair::fencing::keep;
+use crate::pair::fencing::save_record;
 
 /// A proof that both nodes have recorded.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct FencingProof(pub Trial);
+pub struct FencingProof(pub FencingTrial);
 
 impl Act for FencingProof {
     fn title(&self) -> String {
@@ -25,15 +25,15 @@ impl Act for FencingProof {
         self.0.reads()
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let found = match self.0.observe(seen) {
             Ok(found) => found,
             Err(state) => return state,
         };
         match found.stage() {
             Stage::Proved(proof) if At::BOTH.into_iter().all(|at| found.has(at, &proof)) => State::Satisfied,
-            Stage::Back(proof) => {
-                let (words, old, new) = (proof.words(), proof.old_boot, proof.new_boot);
+            Stage::Recovered(proof) => {
+                let (words, old, new) = (proof.describe(), proof.old_boot, proof.new_boot);
                 State::drift(format!("record: {words}; boot id {old} became {new}"))
             }
             Stage::Skipped if At::BOTH.into_iter().all(|at| found.skipped(at)) => State::Satisfied,
@@ -49,16 +49,18 @@ impl Act for FencingProof {
         Ok(ByHand::default())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let found = self.0.observe(seen).ok().context("the nodes don't report how far the proof has got")?;
         let mut orders = Vec::new();
-        if let Stage::Proved(proof) | Stage::Back(proof) = found.stage() {
-            let record = keep(&self.0.file("proved"), &proof.text(), &self.0.file("trying"));
+        if let Stage::Proved(proof) | Stage::Recovered(proof) = found.stage() {
+            let record = save_record(&self.0.file("proved"), &proof.text(), &self.0.file("trying"));
             let without = At::BOTH.into_iter().filter(|at| !found.has(*at, &proof));
-            orders.extend(without.map(|at| Order::new(at, record.clone())));
+            orders.extend(without.map(|at| WriteCommand::new(at, record.clone())));
         } else {
             let without = At::BOTH.into_iter().filter(|at| !found.skipped(*at));
-            orders.extend(without.map(|at| Order::new(at, keep("fencing.skipped", &found.skip(), ""))));
+            orders.extend(
+                without.map(|at| WriteCommand::new(at, save_record("fencing.skipped", &found.skip_record(), ""))),
+            );
         }
         Ok(orders)
     }

@@ -9,18 +9,18 @@ use std::time::Duration;
 use anyhow::{Error, Result, anyhow, bail};
 use serde::{Deserialize, Serialize};
 
-use super::fencing_case::{Stage, Trial};
+use super::fencing_case::{FencingTrial, Stage};
 use super::wait::{MEMBERS, waiting};
-use super::{Act, ByHand, Order, ProbeOutputs, Settle, State, join_ban};
+use super::{Act, ByHand, ProbeOutputs, Settle, State, WriteCommand, join_ban};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
-use crate::pair::fencing::keep;
+use crate::pair::fencing::save_record;
 
 const SHOOT: &str =
     concat!(include_str!("../../pair/fencing/device_time.sh"), include_str!("../../pair/fencing/shoot.sh"));
 
 /// Fencing levels may try several devices, each for four minutes (`shoot.sh`) plus a fifth of that.
-const LONGEST: Duration = Duration::from_secs(900);
+const FENCING_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// How long the fenced node may take to come back with all its resources. Servers take minutes to start, and emulated
 /// servers even longer.
@@ -28,18 +28,18 @@ const LIMIT: Duration = Duration::from_secs(2700);
 
 /// Has a node fenced by its peer.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct FencingShot(pub Trial);
+pub struct FencingShot(pub FencingTrial);
 
 impl FencingShot {
     /// The command that fences the victim. The script records in `file` that fencing was requested.
-    fn shoot(&self, victim: At, file: String) -> Order {
-        Order::new(victim.peer(), Cmd::write_sh(SHOOT, [self.0.victim.clone(), file]).timeout(LONGEST))
+    fn fence_command(&self, victim: At, file: String) -> WriteCommand {
+        WriteCommand::new(victim.peer(), Cmd::write_sh(SHOOT, [self.0.victim.clone(), file]).timeout(FENCING_TIMEOUT))
     }
 }
 
 impl Act for FencingShot {
     fn title(&self) -> String {
-        format!("prove fencing: {} switches {} off", self.0.by(), self.0.victim)
+        format!("prove fencing: {} switches {} off", self.0.fencer_name(), self.0.victim)
     }
 
     fn reboots(&self) -> Option<At> {
@@ -50,18 +50,18 @@ impl Act for FencingShot {
         self.0.reads()
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let found = match self.0.watch(seen) {
             Ok(found) => found,
             Err(state) => return state,
         };
-        let (victim, by) = (&self.0.victim, self.0.by());
+        let (victim, by) = (&self.0.victim, self.0.fencer_name());
         match found.stage() {
-            Stage::Proved(_) | Stage::Skipped | Stage::Back(_) => State::Satisfied,
+            Stage::Proved(_) | Stage::Skipped | Stage::Recovered(_) => State::Satisfied,
             // Skipping the proof does not make up for fencing that was shown not to work.
             Stage::Wrong(wrong) => State::Refused(wrong),
             _ if self.0.skip => State::Satisfied,
-            Stage::Returning(missing) => {
+            Stage::Recovering(missing) => {
                 waiting(&format!("{victim} was switched off; wait until everything is as before"), &missing)
             }
             Stage::Open => {
@@ -78,7 +78,7 @@ impl Act for FencingShot {
                     ));
                 }
                 if !vms.is_empty() {
-                    return running(victim, by, &vms, &found.join_bans());
+                    return refuse_running_vms(victim, by, &vms, &found.join_bans());
                 }
                 let obstacles = found.obstacles().join("; ");
                 if !obstacles.is_empty() {
@@ -95,29 +95,29 @@ impl Act for FencingShot {
     /// Only the fencing command. The records before and after it serve the proof, which only hapair needs.
     fn by_hand(&self, _at: At) -> Result<ByHand> {
         let victim = self.0.at().ok().filter(|_| !self.0.skip);
-        let orders = victim.map(|victim| self.shoot(victim, self.0.file("by-hand")));
+        let orders = victim.map(|victim| self.fence_command(victim, self.0.file("by-hand")));
         Ok(ByHand { orders: orders.into_iter().collect(), ..ByHand::default() })
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let found = self.0.watch(seen).map_err(unanswered)?;
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        let found = self.0.watch(seen).map_err(observation_error)?;
         // The node was already fenced, so only waiting remains.
-        if matches!(found.stage(), Stage::Returning(_)) {
+        if matches!(found.stage(), Stage::Recovering(_)) {
             return Ok(Vec::new());
         }
         let obstacles = found.obstacles();
         if !obstacles.is_empty() {
             bail!("the pair is not healthy: {}", obstacles.join("; "));
         }
-        let (file, note) = (self.0.file("trying"), found.note());
+        let (file, note) = (self.0.file("trying"), found.attempt_record());
         let mut orders = Vec::from_iter(found.wait_for_devices());
-        orders.extend(Order::both(&keep(&file, &note, "")));
-        orders.push(self.shoot(found.victim, file));
+        orders.extend(WriteCommand::both(&save_record(&file, &note, "")));
+        orders.push(self.fence_command(found.victim, file));
         Ok(orders)
     }
 
     /// The mount comes back last, and shell builtins are enough to check for it.
-    fn sign(&self) -> Option<(At, Cmd)> {
+    fn readiness_probe(&self) -> Option<(At, Cmd)> {
         const MOUNTED: &str =
             r#"while read -r _ at kind _; do [ "$at $kind" != "$1 ocfs2" ] || exit 0; done </proc/mounts; exit 1"#;
         let victim = self.0.at().ok().filter(|_| !self.0.mount.is_empty())?;
@@ -136,7 +136,7 @@ impl Act for FencingShot {
 }
 
 /// Converts the state returned by a failed observation into an error that explains why no commands can be generated.
-pub(super) fn unanswered(state: State) -> Error {
+pub(super) fn observation_error(state: State) -> Error {
     match state {
         State::Refused(wrong) => anyhow!("{}; {}", wrong.what, wrong.next),
         State::Unknown(why) => anyhow!(why),
@@ -145,7 +145,7 @@ pub(super) fn unanswered(state: State) -> Error {
 }
 
 /// The refusal for a victim that runs VMs: no VM is killed for a proof.
-fn running(victim: &str, by: &str, vms: &[String], join_bans: &[&str]) -> State {
+fn refuse_running_vms(victim: &str, by: &str, vms: &[String], join_bans: &[&str]) -> State {
     // Clear old bans first: a VM that was migrated here for the other node's proof is still banned from that node, and
     // would stop.
     let send = |vm: &String| {

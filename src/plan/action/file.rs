@@ -13,12 +13,12 @@ use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 use similar::TextDiff;
 
-use self::before::put_back;
-use self::whole::Whole;
+use self::before::restore_original;
+use self::whole::WantedFile;
 use super::command::Command;
 use super::given::{flag, mode};
-use super::undoing::Undoing;
-use super::{Act, Order, ProbeOutputs, RenderedFile, State};
+use super::undoing::UndoContext;
+use super::{Act, ProbeOutputs, RenderedFile, State, WriteCommand};
 use crate::change::Change;
 use crate::node::{At, Cmd};
 
@@ -73,12 +73,12 @@ impl File {
         }
     }
 
-    fn whole(&self) -> Result<Whole<'_>> {
+    fn whole(&self) -> Result<WantedFile<'_>> {
         if !self.path.starts_with('/') || self.path.ends_with('/') {
             bail!("{:?} is not the absolute path of a file", self.path);
         }
         let (bytes, mode) = (self.bytes()?, Some(whole::octal(&self.path, &self.mode)?));
-        Ok(Whole { path: &self.path, bytes, mode, owner: self.owner.clone(), secret: self.secret, guard: "" })
+        Ok(WantedFile { path: &self.path, bytes, mode, owner: self.owner.clone(), secret: self.secret, guard: "" })
     }
 }
 
@@ -91,7 +91,7 @@ impl Act for File {
         whole::reads(&self.path).into()
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let [stat, content] = seen.of(at);
         match self.whole() {
             Ok(whole) => whole.judge(stat, content),
@@ -103,16 +103,16 @@ impl Act for File {
         true
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
-        vec![put_back(&self.path)]
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
+        vec![restore_original(&self.path)]
     }
 
-    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        Ok(vec![Order::new(at, self.whole()?.write())])
+    fn writes(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        Ok(vec![WriteCommand::new(at, self.whole()?.write())])
     }
 
     fn files(&self) -> Vec<RenderedFile> {
-        self.whole().iter().map(Whole::rendered).collect()
+        self.whole().iter().map(WantedFile::rendered).collect()
     }
 }
 
@@ -174,7 +174,7 @@ mod tests {
 
     fn judge(file: &File, stat: Output, content: Output) -> State {
         let outputs = [stat, content];
-        file.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
+        file.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]
@@ -207,7 +207,7 @@ mod tests {
             assert!(!format!("{change:?}").contains("key"));
         }
         let seen = ProbeOutputs { outputs: [&[], &[]], ..ProbeOutputs::NOTHING };
-        let orders = secret.orders(At::First, &seen).expect("orders");
+        let orders = secret.writes(At::First, &seen).expect("orders");
         assert!(orders[0].cmd.secret && !orders[0].cmd.shown().contains("key\n"));
     }
 
@@ -225,7 +225,7 @@ mod tests {
     #[test]
     fn the_content_goes_through_stdin() {
         let seen = ProbeOutputs { outputs: [&[], &[]], ..ProbeOutputs::NOTHING };
-        let orders = file("a\n").orders(At::Second, &seen).expect("orders");
+        let orders = file("a\n").writes(At::Second, &seen).expect("orders");
         assert_eq!(orders[0].at, At::Second);
         assert_eq!(orders[0].cmd.argv[4..], ["/etc/x.conf", "0644", "root:root", "2", "%2Fetc%2Fx.conf", "", ""]);
         assert_eq!(orders[0].cmd.stdin, b"a\n");

@@ -11,7 +11,7 @@ use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 use crate::pair::device::{self, Consent, Device, Target, bytes};
 use crate::pair::refusal::RefusalKind;
-use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
+use crate::plan::action::{Act, ByHand, NodeValue, ProbeOutputs, State, WriteCommand, output_of};
 
 /// OCFS2, with a slot for each node that may mount it.
 ///
@@ -51,7 +51,7 @@ const MAKE: &str = include_str!("filesystem/make.sh");
 
 /// What `debugfs.ocfs2 -R "stats -h"` reports, and hapair's own records.
 #[derive(Debug, Default)]
-struct Super {
+struct Superblock {
     label: String,
     uuid: String,
     stack: String,
@@ -66,9 +66,9 @@ struct Super {
     erased: bool,
 }
 
-impl Super {
-    fn parse(text: &str) -> Super {
-        let mut s = Super { tools: true, ..Super::default() };
+impl Superblock {
+    fn parse(text: &str) -> Superblock {
+        let mut s = Superblock { tools: true, ..Superblock::default() };
         for line in text.lines() {
             if let Some((key, value)) = line.split_once('=') {
                 match key {
@@ -84,7 +84,7 @@ impl Super {
                 let value = value.trim();
                 match key {
                     "Label" => value.clone_into(&mut s.label),
-                    "UUID" => s.uuid = plain(value),
+                    "UUID" => s.uuid = normalize_uuid(value),
                     "Cluster stack" => value.clone_into(&mut s.stack),
                     "Cluster name" => value.clone_into(&mut s.cluster),
                     "Max Node Slots" => s.slots = value.parse().unwrap_or(0),
@@ -105,7 +105,7 @@ impl Super {
     }
 }
 
-fn plain(uuid: &str) -> String {
+fn normalize_uuid(uuid: &str) -> String {
     uuid.chars().filter(char::is_ascii_hexdigit).collect::<String>().to_uppercase()
 }
 
@@ -118,9 +118,9 @@ impl Filesystem {
         self.erase[at].trim()
     }
 
-    fn seen(at: At, seen: &ProbeOutputs<'_>) -> (Device, Super) {
+    fn seen(at: At, seen: &ProbeOutputs<'_>) -> (Device, Superblock) {
         let [probe, superblock] = seen.of(at);
-        (device::parse(&probe.text()), Super::parse(&superblock.text()))
+        (device::parse(&probe.text()), Superblock::parse(&superblock.text()))
     }
 
     /// Returns a refusal if the consent in the answers does not cover the content of the DRBD device. `what` describes
@@ -162,7 +162,7 @@ impl Filesystem {
     }
 
     /// Evaluates a complete OCFS2 file system: satisfied if it matches this cluster, otherwise refused.
-    fn judge_ocfs2(&self, node: &str, s: &Super) -> State {
+    fn evaluate_ocfs2(&self, node: &str, s: &Superblock) -> State {
         let found = format!("{} on {node} holds OCFS2 labelled \"{}\" (UUID {})", self.device, s.label, s.uuid);
         let by_hand = format!(
             "inspect what it holds; if it may be lost, run `wipefs -a {}` on {node}, then continue",
@@ -210,7 +210,7 @@ impl Act for Filesystem {
         ]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         // The first node creates the file system. If only the second node is Primary, an existing file system can be
         // read there.
         let usable = |at: &At| {
@@ -230,7 +230,7 @@ impl Act for Filesystem {
         let own = ocfs2 && (s.label == self.label || s.made.as_deref().is_some_and(|made| made == s.uuid));
         let half = s.half_made(&self.label);
         if own && !(interrupted && half) {
-            return self.judge_ocfs2(node, &s);
+            return self.evaluate_ocfs2(node, &s);
         }
         if !d.uses.is_empty() {
             return State::preflight(
@@ -262,16 +262,16 @@ impl Act for Filesystem {
     }
 
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        let text = format!("device={}\nkind=block\nsize={}\nhead=zero\ntail=zero", self.device, device::SMALLEST);
-        let told = Told { text: text.clone(), at: At::First, read: device::probe(&self.target()) };
-        ByHand::when(self, at, [vec![says(text)], Vec::new()], vec![told])
+        let text = format!("device={}\nkind=block\nsize={}\nhead=zero\ntail=zero", self.device, device::MIN_SIZE);
+        let told = NodeValue { text: text.clone(), at: At::First, read: device::probe(&self.target()) };
+        ByHand::when(self, at, [vec![output_of(text)], Vec::new()], vec![told])
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some(STAYS.to_owned())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let (d, _) = Self::seen(At::First, seen);
         if !d.block || !d.uses.is_empty() {
             bail!("{} can't be formatted on {}", self.device, self.nodes[At::First]);
@@ -279,7 +279,7 @@ impl Act for Filesystem {
         // The type `vmstore` exists only in tools that know cluster stacks; versions 1.3 and 1.4 have only `mail` and
         // `datafiles`.
         let usage = if self.stack.is_empty() { "" } else { "vmstore" };
-        let consent = match self.judge(At::First, seen) {
+        let consent = match self.evaluate(At::First, seen) {
             State::Drift(change) if change.risk == Risk::DestroysData => self.erase(At::First),
             State::Drift(_) => "",
             other => bail!("must not be done: {other:?}"),
@@ -287,7 +287,7 @@ impl Act for Filesystem {
         let more = [self.label.as_str(), &self.cluster, &self.stack, &self.slots.to_string(), usage, consent];
         let script = MAKE.replace("#ERASE#", device::ERASE);
         let cmd = device::guarded(&self.target(), &d.raw, &script, &more).timeout(Duration::from_secs(3600));
-        Ok(vec![Order::new(At::First, cmd)])
+        Ok(vec![WriteCommand::new(At::First, cmd)])
     }
 }
 

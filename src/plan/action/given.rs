@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer};
 
 #[derive(Deserialize)]
 #[serde(untagged)]
-enum Given {
+enum FieldValue {
     Flag(bool),
     Number(u64),
     Text(String),
@@ -17,7 +17,7 @@ enum Given {
 }
 
 /// Whether the text is an unrendered template, which gets its value once the answers are known.
-fn is_open(text: &str) -> bool {
+fn is_template(text: &str) -> bool {
     text.contains("{{") || text.contains("{%")
 }
 
@@ -28,13 +28,15 @@ where
     T: Default + FromStr + TryFrom<u64>,
     T::Err: Display,
 {
-    match Given::deserialize(from)? {
-        Given::Number(number) => T::try_from(number).map_err(|_| D::Error::custom(format!("{number} is too large"))),
-        Given::Text(text) if is_open(&text) => Ok(T::default()),
-        Given::Text(text) => {
+    match FieldValue::deserialize(from)? {
+        FieldValue::Number(number) => {
+            T::try_from(number).map_err(|_| D::Error::custom(format!("{number} is too large")))
+        }
+        FieldValue::Text(text) if is_template(&text) => Ok(T::default()),
+        FieldValue::Text(text) => {
             text.trim().parse().map_err(|error| D::Error::custom(format!("{text:?} is not a number: {error}")))
         }
-        Given::Flag(_) | Given::List(_) => Err(D::Error::custom("a number is needed")),
+        FieldValue::Flag(_) | FieldValue::List(_) => Err(D::Error::custom("a number is needed")),
     }
 }
 
@@ -65,31 +67,31 @@ pub(super) fn in_words(both: &[String; 2]) -> String {
 
 /// `true` or `false`; an empty text is `false`.
 pub(crate) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
-    Ok(wish(from)?.unwrap_or(false))
+    Ok(optional_flag(from)?.unwrap_or(false))
 }
 
 /// Deserializes `true` or `false`. An empty text gives `None`, which means that either value is acceptable.
-pub(super) fn wish<'de, D: Deserializer<'de>>(from: D) -> Result<Option<bool>, D::Error> {
-    match Given::deserialize(from)? {
-        Given::Flag(flag) => Ok(Some(flag)),
-        Given::Text(text) if is_open(&text) => Ok(None),
-        Given::Text(text) => match text.trim() {
+pub(super) fn optional_flag<'de, D: Deserializer<'de>>(from: D) -> Result<Option<bool>, D::Error> {
+    match FieldValue::deserialize(from)? {
+        FieldValue::Flag(flag) => Ok(Some(flag)),
+        FieldValue::Text(text) if is_template(&text) => Ok(None),
+        FieldValue::Text(text) => match text.trim() {
             "true" => Ok(Some(true)),
             "false" => Ok(Some(false)),
             "" => Ok(None),
             other => Err(D::Error::custom(format!("{other:?} is neither true nor false"))),
         },
-        Given::Number(_) | Given::List(_) => Err(D::Error::custom("true or false is needed")),
+        FieldValue::Number(_) | FieldValue::List(_) => Err(D::Error::custom("true or false is needed")),
     }
 }
 
 /// Words: a list, or a text in which they are separated by white space.
 pub(crate) fn words<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
-    match Given::deserialize(from)? {
-        Given::List(list) => Ok(list),
-        Given::Text(text) if is_open(&text) => Ok(Vec::new()),
-        Given::Text(text) => Ok(text.split_whitespace().map(str::to_owned).collect()),
-        Given::Flag(_) | Given::Number(_) => Err(D::Error::custom("words are needed")),
+    match FieldValue::deserialize(from)? {
+        FieldValue::List(list) => Ok(list),
+        FieldValue::Text(text) if is_template(&text) => Ok(Vec::new()),
+        FieldValue::Text(text) => Ok(text.split_whitespace().map(str::to_owned).collect()),
+        FieldValue::Flag(_) | FieldValue::Number(_) => Err(D::Error::custom("words are needed")),
     }
 }
 

@@ -11,14 +11,14 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::command::{Command, script};
-use super::file::before::put_back;
+use super::file::before::restore_original;
 use super::file::{edit, with_diff, write_whole};
 use super::given::peer;
-use super::undoing::Undoing;
-use super::{Act, ByHand, Order, ProbeOutputs, State};
+use super::undoing::UndoContext;
+use super::{Act, ByHand, ProbeOutputs, State, WriteCommand};
 use crate::change::Change;
 use crate::node::{At, Cmd};
-use crate::pair::facts::hosts_owner::{self, CloudInit, OURS};
+use crate::pair::facts::hosts_owner::{self, CloudInit, OVERRIDE_FILE};
 
 /// `$1` the node's wanted name, `$2` the peer's. Programs that run under another name are listed only if the node has another
 /// name; the names of processes are read without starting a process for each.
@@ -40,10 +40,10 @@ cat /etc/hostname 2>/dev/null"#;
 
 /// A configuration file that makes cloud-init leave /etc/hosts alone. cloud-init reads its folder in the order of the
 /// file names.
-const LEAVE: &str =
+const CLOUD_INIT_OVERRIDE: &str =
     "# Written by hapair: the names of both nodes have to stay in /etc/hosts.\nmanage_etc_hosts: false\n";
 
-/// Writes the setting of `LEAVE` if cloud-init's folder exists; for a node that was not queried about cloud-init.
+/// Writes the setting of `CLOUD_INIT_OVERRIDE` if cloud-init's folder exists; for a node that was not queried about cloud-init.
 const LEAVE_IF_THERE: &str = r#"[ ! -d "${1%/*}" ] || echo 'manage_etc_hosts: false' >"$1""#;
 
 /// Prints the wanted /etc/hosts on the node. [`HostNames::hosts`] computes the same text beforehand, for the evaluation
@@ -81,7 +81,7 @@ fn peer_address() -> String {
 }
 
 /// The parsed output of the reads.
-struct Found {
+struct NameState {
     uname: String,
     hostname: String,
     runs: Vec<String>,
@@ -94,7 +94,7 @@ struct Found {
     cloud_init: Option<CloudInit>,
 }
 
-impl Found {
+impl NameState {
     fn read(at: At, seen: &ProbeOutputs<'_>) -> Self {
         let [names, hosts, owner] = seen.of(at);
         let text = names.text();
@@ -112,7 +112,7 @@ impl Found {
             // The word after the address, as `hostname -f` would print it.
             full: all("full=").concat().split_whitespace().nth(1).unwrap_or_default().to_owned(),
             // The preflight reports a setting that can't be overridden.
-            cloud_init: hosts_owner::cloud_init(owner).filter(CloudInit::can_be_told),
+            cloud_init: hosts_owner::cloud_init(owner).filter(CloudInit::can_be_overridden),
         }
     }
 
@@ -213,12 +213,12 @@ impl Act for HostNames {
         vec![Cmd::read_sh(READ, [&self.name, &self.peer]), Cmd::read(["cat", "/etc/hosts"]), hosts_owner::read()]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let [names, _hosts, _owner] = seen.of(at);
         if names.code < 0 {
             return State::Unknown("the node was not queried".to_owned());
         }
-        let found = Found::read(at, seen);
+        let found = NameState::read(at, seen);
         if found.uname != self.name && !found.runs.is_empty() {
             let mut runs = found.runs.clone();
             runs.sort();
@@ -273,7 +273,7 @@ impl Act for HostNames {
         State::Satisfied
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         // What others wrote into /etc/hosts since stays.
         const LINES: &str = r#"set -eu
 full() { printf '%s' "$1" | sed 's/[.]/[.]/g; s/\t\(.*\)$/\t\1[.][^ ]* \1/'; }
@@ -290,21 +290,21 @@ full() { printf '%s' "$1" | sed 's/[.]/[.]/g; s/\t\(.*\)$/\t\1[.][^ ]* \1/'; }
 ! grep -qxF -e "$1" -e "$2" /etc/hosts && ! grep -qx -e "$(full "$1")" -e "$(full "$2")" /etc/hosts"#;
         let lines = [format!("{}\t{}", self.address, self.name), format!("{}\t{}", self.peer_address, self.peer)];
         vec![
-            put_back("/etc/hostname"),
+            restore_original("/etc/hostname"),
             script(
                 "set this node's name to the one in /etc/hostname",
                 "hostname \"$(cat /etc/hostname)\"",
                 "[ ! -s /etc/hostname ] || [ \"$(uname -n)\" = \"$(cat /etc/hostname)\" ]",
                 [""; 0],
             ),
-            put_back(OURS),
-            put_back("/etc/hosts"),
+            restore_original(OVERRIDE_FILE),
+            restore_original("/etc/hosts"),
             script("remove both names from /etc/hosts", LINES, NO_LINES, lines),
         ]
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let found = Found::read(at, seen);
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        let found = NameState::read(at, seen);
         let mut orders = Vec::new();
         let hosts = self.hosts(&found.hosts, found.domain());
         // The name must resolve at all times, so /etc/hosts comes first.
@@ -312,7 +312,7 @@ full() { printf '%s' "$1" | sed 's/[.]/[.]/g; s/\t\(.*\)$/\t\1[.][^ ]* \1/'; }
             orders.push(edit("/etc/hosts", HOSTS, &[&self.name, &self.address, &self.peer, &self.peer_address]));
         }
         if found.cloud_init.is_some() {
-            orders.push(write_whole(OURS, "0644", "root:root", LEAVE.as_bytes().to_vec()));
+            orders.push(write_whole(OVERRIDE_FILE, "0644", "root:root", CLOUD_INIT_OVERRIDE.as_bytes().to_vec()));
         }
         if found.hostname != self.name {
             orders.push(write_whole("/etc/hostname", "0644", "root:root", format!("{}\n", self.name).into_bytes()));
@@ -320,12 +320,12 @@ full() { printf '%s' "$1" | sed 's/[.]/[.]/g; s/\t\(.*\)$/\t\1[.][^ ]* \1/'; }
         if found.uname != self.name {
             orders.push(Cmd::write(["hostname", &self.name]));
         }
-        Ok(orders.into_iter().map(|cmd| Order::new(at, cmd)).collect())
+        Ok(orders.into_iter().map(|cmd| WriteCommand::new(at, cmd)).collect())
     }
 
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        let mut orders = self.orders(at, &ProbeOutputs::NOTHING)?;
-        orders.push(Order::new(at, Cmd::write_sh(LEAVE_IF_THERE, [OURS])));
+        let mut orders = self.writes(at, &ProbeOutputs::NOTHING)?;
+        orders.push(WriteCommand::new(at, Cmd::write_sh(LEAVE_IF_THERE, [OVERRIDE_FILE])));
         Ok(ByHand { orders, ..ByHand::default() })
     }
 }

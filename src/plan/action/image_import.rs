@@ -9,14 +9,14 @@ use serde::{Deserialize, Serialize};
 use super::given::{flag, number};
 use super::shared_file::{mounted, not_mounted};
 use super::upload::{self, Upload, progress};
-use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
+use super::{Act, ByHand, ProbeOutputs, Settle, State, WriteCommand};
 use crate::answers::DiskFormat;
 use crate::change::{Change, Progress};
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Transport as _};
 use crate::pair::device::bytes;
 use crate::pair::drbd::AS_PRIMARY;
-use crate::pair::image::{DiskSource, File, OTHER_FILES, Reading};
+use crate::pair::image::{DiskSource, File, OTHER_FILES, ReadOptions};
 use crate::pair::lvm::{self, Lvm};
 use crate::plan::action::disk_copy::COPY;
 use crate::plan::variables::UEFI_VOLUME;
@@ -87,10 +87,10 @@ impl ImageImport {
         }
     }
 
-    fn reading(&self) -> Reading {
+    fn reading(&self) -> ReadOptions {
         let on_node = self.local.is_empty();
-        let format = [DiskFormat::Raw, DiskFormat::Auto].into_iter().find(|format| format.word() == self.format);
-        Reading { format, on_node, other_files: self.other_files && on_node }
+        let format = [DiskFormat::Raw, DiskFormat::Auto].into_iter().find(|format| format.keyword() == self.format);
+        ReadOptions { format, on_node, other_files: self.other_files && on_node }
     }
 
     fn disk(&self, seen: &ProbeOutputs<'_>) -> Result<DiskSource, State> {
@@ -177,7 +177,7 @@ impl ImageImport {
         Some(State::Drift(Change::new(self.title()).progress(progress)))
     }
 
-    fn order(&self, disk: &DiskSource) -> Order {
+    fn copy_command(&self, disk: &DiskSource) -> WriteCommand {
         let (offset, length) = disk.part.unwrap_or_default();
         let words = [
             self.disk.clone(),
@@ -194,7 +194,7 @@ impl ImageImport {
             COPY.to_owned(),
             self.reading().other_files.to_string(),
         ];
-        Order::new(self.at(), Cmd::write_sh(START, words))
+        WriteCommand::new(self.at(), Cmd::write_sh(START, words))
     }
 }
 
@@ -212,7 +212,7 @@ impl Act for ImageImport {
         if self.resource.is_empty() {
             reads.extend([mounted(&self.mount), Cmd::read_sh(TARGET, [self.target.as_str()])]);
         } else {
-            reads.extend([lvm::look(""), Cmd::read(["true"])]);
+            reads.extend([lvm::query(""), Cmd::read(["true"])]);
         }
         if at == self.at() && !self.local.is_empty() {
             reads.push(upload::read(&self.source));
@@ -220,7 +220,7 @@ impl Act for ImageImport {
         reads
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let done = self.done(seen);
         if done == Ok(true) {
             return State::Satisfied;
@@ -251,11 +251,11 @@ impl Act for ImageImport {
     }
 
     fn by_hand(&self, _at: At) -> Result<ByHand> {
-        let disk = DiskSource { format: self.reading().word(), unpack: &[], part: None, bytes: None };
-        Ok(ByHand { orders: vec![self.order(&disk)], ..ByHand::default() })
+        let disk = DiskSource { format: self.reading().format_argument(), unpack: &[], part: None, bytes: None };
+        Ok(ByHand { orders: vec![self.copy_command(&disk)], ..ByHand::default() })
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         if self.copying(seen).is_some_and(|state| matches!(state, State::Drift(_))) {
             return Ok(Vec::new());
         }
@@ -265,12 +265,12 @@ impl Act for ImageImport {
             self.url
         );
         let Some(upload) = self.upload(seen) else {
-            return Ok(self.disk(seen).map(|disk| self.order(&disk)).into_iter().collect());
+            return Ok(self.disk(seen).map(|disk| self.copy_command(&disk)).into_iter().collect());
         };
-        Ok(vec![Order::new(self.at(), upload.next(&self.source)?)])
+        Ok(vec![WriteCommand::new(self.at(), upload.next(&self.source)?)])
     }
 
-    fn in_parts(&self) -> bool {
+    fn is_incremental(&self) -> bool {
         true
     }
 
@@ -297,7 +297,7 @@ mod tests {
     use super::*;
     use crate::node::Output;
     use crate::pair::refusal::RefusalKind;
-    use crate::plan::action::says;
+    use crate::plan::action::output_of;
 
     pub(super) fn import(backing: &str) -> ImageImport {
         ImageImport {
@@ -322,8 +322,9 @@ mod tests {
         "source-size 200000\nsource-head 514649fb0000000300000000000000000000000000000010000000004000000000000000\n";
 
     fn judge(file: &str, copy: &str, volume: &str) -> State {
-        let (first, second) = ([says(""), says(""), says(volume)], [says(file), says(copy), says(volume)]);
-        import("vm-web").judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
+        let (first, second) =
+            ([output_of(""), output_of(""), output_of(volume)], [output_of(file), output_of(copy), output_of(volume)]);
+        import("vm-web").evaluate(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     pub(super) const NEW: &str = "volume=vm-web|1077936128|Vwi-aotz--|hapair-empty|1|\n";
@@ -345,8 +346,8 @@ mod tests {
     #[test]
     fn no_image_is_copied_while_the_shared_file_system_is_not_mounted() {
         let judge = |code: i32| {
-            let node = [says(QCOW2), says(""), Output { code, ..Output::default() }, says("")];
-            import("").judge(At::First, &ProbeOutputs { outputs: [&node, &node], ..ProbeOutputs::NOTHING })
+            let node = [output_of(QCOW2), output_of(""), Output { code, ..Output::default() }, output_of("")];
+            import("").evaluate(At::First, &ProbeOutputs { outputs: [&node, &node], ..ProbeOutputs::NOTHING })
         };
         assert!(matches!(judge(0), State::Drift(_)));
         assert!(matches!(judge(1), State::Unknown(why) if why.starts_with("/drbd0 is not mounted")));
@@ -354,10 +355,10 @@ mod tests {
 
     #[test]
     fn a_replacement_node_does_not_need_the_image() {
-        let survivor = [says(""), says(""), says(NEW.replace("hapair-empty", ""))];
-        let new = [says(""), says(""), says("")];
+        let survivor = [output_of(""), output_of(""), output_of(NEW.replace("hapair-empty", ""))];
+        let new = [output_of(""), output_of(""), output_of("")];
         let state =
-            import("vm-web").judge(At::First, &ProbeOutputs { outputs: [&survivor, &new], ..ProbeOutputs::NOTHING });
+            import("vm-web").evaluate(At::First, &ProbeOutputs { outputs: [&survivor, &new], ..ProbeOutputs::NOTHING });
         assert!(matches!(state, State::Unknown(_)), "{state:?}");
     }
 
@@ -378,9 +379,9 @@ mod tests {
         std::fs::write(&local, vec![7; 100_000]).expect("written");
         let import = ImageImport { local, on_second: false, ..import("vm-web") };
         let judge = |there: &str| {
-            let node = [says(""), says(""), says(NEW), says(""), says(there)];
+            let node = [output_of(""), output_of(""), output_of(NEW), output_of(""), output_of(there)];
             let seen = ProbeOutputs { outputs: [&node, &node[..3]], ..ProbeOutputs::NOTHING };
-            (import.judge(At::First, &seen), import.orders(At::First, &seen).expect("orders"))
+            (import.evaluate(At::First, &seen), import.writes(At::First, &seen).expect("orders"))
         };
         let (state, orders) = judge("there 60000 1000 1003\nfree 100000\n");
         let State::Drift(Change { progress: Some(progress), .. }) = state else { panic!("{state:?}") };
@@ -401,7 +402,7 @@ mod tests {
         let here = |script: &str| script.replace("/var/lib/hapair", &path("notes"));
         let import = ImageImport { source: path("web.img"), target: path("vm/disk.img"), mib: 4, ..import("") };
         let disk = DiskSource { format: "raw", unpack: &[], part: None, bytes: Some(3_000_000) };
-        let Cmd { argv, .. } = import.order(&disk).cmd;
+        let Cmd { argv, .. } = import.copy_command(&disk).cmd;
         let run = |argv: Vec<String>| -> Output { Local::new().exec(&Cmd::write(argv)).expect("an output") };
         let state = || run(Cmd::read_sh(&here(STATE), ["web"]).argv).line();
         // The first job ends before it has copied anything.

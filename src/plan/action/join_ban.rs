@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::cib::ids;
 use super::given::words;
 use super::probe::first_ok;
-use super::{Act, Order, ProbeOutputs, State};
+use super::{Act, ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd};
 
 /// The id of a ban is this prefix followed by the name of its VM.
@@ -57,7 +57,7 @@ impl Act for JoinBan {
         vec![Cmd::read(["cibadmin", "-Q", "-o", "configuration"])]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [cib] = seen.of_both();
         match first_ok(cib) {
             Some((_, cib)) if !self.commands(&cib.text()).is_empty() => State::drift(self.title()),
@@ -65,7 +65,7 @@ impl Act for JoinBan {
         }
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [cib] = seen.of_both();
         let Some((at, cib)) = first_ok(cib) else { return Ok(Vec::new()) };
         let mut commands = self.commands(&cib.text());
@@ -73,7 +73,7 @@ impl Act for JoinBan {
             // VMs that prefer the new node move there now.
             commands.push(Cmd::write(["crm_resource", "--wait", "--timeout=3600s"]).timeout(Duration::from_secs(3660)));
         }
-        Ok(commands.into_iter().map(|cmd| Order::new(at, cmd)).collect())
+        Ok(commands.into_iter().map(|cmd| WriteCommand::new(at, cmd)).collect())
     }
 }
 

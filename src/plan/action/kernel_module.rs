@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 use super::command::{Command, script};
 use super::file::backup_name;
 use super::given::{flag, init};
-use super::undoing::Undoing;
+use super::undoing::UndoContext;
 use crate::node::{At, Cmd};
 use crate::pair::drbd;
 use crate::pair::unfit;
-use crate::plan::action::{Act, Order, ProbeOutputs, State};
+use crate::plan::action::{Act, ProbeOutputs, State, WriteCommand};
 
 /// Loaded now and at boot.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -94,7 +94,7 @@ impl Act for KernelModule {
         vec![Cmd::read_sh(READ, [self.name.clone(), self.init.clone()])]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let text = seen.only(at).text();
         let value = |key: &str| text.lines().find_map(|l| l.strip_prefix(key)).filter(|v| !v.is_empty());
         let release = value("release=").unwrap_or("?");
@@ -132,7 +132,7 @@ impl Act for KernelModule {
         }
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         const REMOVE: &str =
             r#"rm -f "/etc/modules-load.d/$1.conf" && sync /etc/modules-load.d && rm -f "/var/lib/hapair/absent/$2""#;
         // Remove the file only if it contains nothing else and did not exist before hapair.
@@ -145,10 +145,10 @@ impl Act for KernelModule {
         vec![script(title, REMOVE, NONE, [&self.name, &self.absent()])]
     }
 
-    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         Ok(vec![
-            Order::new(at, Cmd::write(["modprobe", &self.name])),
-            Order::new(at, Cmd::write_sh(BOOT, [self.name.clone(), self.init.clone(), self.absent()])),
+            WriteCommand::new(at, Cmd::write(["modprobe", &self.name])),
+            WriteCommand::new(at, Cmd::write_sh(BOOT, [self.name.clone(), self.init.clone(), self.absent()])),
         ])
     }
 }
@@ -167,7 +167,7 @@ mod tests {
             built,
         };
         let out = [Output { stdout: text.into(), ..Output::default() }];
-        module.judge(At::First, &ProbeOutputs { outputs: [&out, &[]], ..ProbeOutputs::NOTHING })
+        module.evaluate(At::First, &ProbeOutputs { outputs: [&out, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -6,10 +6,10 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::command::{Command, script};
-use super::undoing::Undoing;
+use super::undoing::UndoContext;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::MANAGED;
-use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
+use crate::plan::action::{Act, ProbeOutputs, Settle, State, WriteCommand};
 
 /// Ensures that the file system is mounted from the right device, whether by hapair, the cluster or a boot script.
 /// Nothing is written to /etc/fstab: at boot the cluster or the boot script mounts the file system, after DRBD is
@@ -96,7 +96,7 @@ impl Act for Mount {
         vec![Cmd::read_sh(READ, [self.device.clone(), self.path.clone()])]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let text = seen.only(at).text();
         let value = |key: &str| text.lines().find_map(|l| l.strip_prefix(key));
         if let Some((what, fstype, options)) = mounted(&text) {
@@ -131,19 +131,22 @@ impl Act for Mount {
         State::drift(format!("mount {} on {}", self.device, self.path))
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         const NONE: &str = r#"! grep -qF " $1 $2 " /proc/mounts"#;
         vec![script(format!("unmount {}", self.path), r#"umount "$1""#, NONE, [&self.path, &self.fstype])]
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let text = seen.only(at).text();
         if let Some((_, _, options)) = mounted(&text) {
             let options = format!("remount,{}", self.missing(options).join(","));
-            return Ok(vec![Order::new(at, Cmd::write(["mount", "-o", &options, &self.path]))]);
+            return Ok(vec![WriteCommand::new(at, Cmd::write(["mount", "-o", &options, &self.path]))]);
         }
         let args = [&self.device, &self.path, &self.fstype, &self.options, &self.managed].map(Clone::clone);
-        Ok(vec![Order::new(at, Cmd::write_sh(&format!("{MANAGED}{MOUNT}"), args).timeout(Duration::from_secs(300)))])
+        Ok(vec![WriteCommand::new(
+            at,
+            Cmd::write_sh(&format!("{MANAGED}{MOUNT}"), args).timeout(Duration::from_secs(300)),
+        )])
     }
 
     /// A mount by hapair takes effect at once, but Pacemaker mounts only once the pair is up.
@@ -161,7 +164,7 @@ impl Act for Mount {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::scripted::says;
+    use crate::node::scripted::succeeds;
 
     fn with<T>(text: &str, f: impl FnOnce(&Mount, &ProbeOutputs<'_>) -> T) -> T {
         let mount = Mount {
@@ -171,16 +174,16 @@ mod tests {
             options: "noatime,_netdev".into(),
             managed: String::new(),
         };
-        f(&mount, &ProbeOutputs { outputs: [&[says(text)], &[]], ..ProbeOutputs::NOTHING })
+        f(&mount, &ProbeOutputs { outputs: [&[succeeds(text)], &[]], ..ProbeOutputs::NOTHING })
     }
 
     fn judge(text: &str) -> State {
-        with(text, |mount, seen| mount.judge(At::First, seen))
+        with(text, |mount, seen| mount.evaluate(At::First, seen))
     }
 
     #[test]
     fn a_missing_option_is_added_without_an_interruption() {
-        let orders = with("mounted=/dev/drbd0 ocfs2 rw,relatime\n", |mount, seen| mount.orders(At::First, seen));
+        let orders = with("mounted=/dev/drbd0 ocfs2 rw,relatime\n", |mount, seen| mount.writes(At::First, seen));
         assert_eq!(orders.expect("orders")[0].cmd, Cmd::write(["mount", "-o", "remount,noatime", "/drbd0"]));
     }
 

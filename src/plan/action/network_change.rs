@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use similar::TextDiff;
 
 use super::command::Command;
-use super::{Order, ProbeOutputs, State};
+use super::{ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd};
 use crate::pair::network::{Configuration, Edit};
 
@@ -43,8 +43,8 @@ pub(super) fn restored(node: &Configuration, hint: &str) -> Option<State> {
 
 /// The commands that continue a change that is already under way. `name` is the name of the bridge or the network
 /// interface.
-pub(super) fn continued(at: At, node: &Configuration, name: &str) -> Option<Vec<Order>> {
-    let order = |words: &[&str]| vec![Order::new(at, Cmd::write(script(words.iter().copied())))];
+pub(super) fn continued(at: At, node: &Configuration, name: &str) -> Option<Vec<WriteCommand>> {
+    let order = |words: &[&str]| vec![WriteCommand::new(at, Cmd::write(script(words.iter().copied())))];
     match [node.get("busy"), node.get("pending"), node.get("applied")] {
         [Some(_), _, Some(_)] => Some(order(&["confirm", name])),
         [Some(_), ..] => Some(Vec::new()),

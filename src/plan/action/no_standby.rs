@@ -60,7 +60,7 @@ impl Act for NoStandby {
         vec![Cmd::read(CRM_MON)]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let mut views = At::BOTH.into_iter().filter_map(|at| ClusterView::parse(&seen.only(at).text()).ok());
         views.find_map(|view| refusal(&view, &self.reason).or_else(|| joining(&view))).unwrap_or(State::Satisfied)
     }
@@ -112,7 +112,7 @@ mod tests {
                 xml = xml.replacen(&format!(" {name}=\"false\""), &format!(" {name}=\"true\""), 1);
             }
             let (booting, peer) = ([Output::default()], [Output { stdout: xml.into(), ..Output::default() }]);
-            check.judge(At::First, &ProbeOutputs { outputs: [&booting, &peer], ..ProbeOutputs::NOTHING })
+            check.evaluate(At::First, &ProbeOutputs { outputs: [&booting, &peer], ..ProbeOutputs::NOTHING })
         };
         assert!(matches!(judge(&["standby", "pending"]), State::Drift(_)) && check.settle().is_some());
         assert_eq!(judge(&[]), State::Satisfied);

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::number;
 use super::reboot::SYSTEMD;
-use super::{Act, Order, ProbeOutputs, Settle, State};
+use super::{Act, ProbeOutputs, Settle, State, WriteCommand};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 
@@ -27,7 +27,7 @@ impl Act for NodeReboot {
         vec![Cmd::read(["cat", "/proc/sys/kernel/random/boot_id"])]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         match (&seen.memory.boot_before[at], seen.outputs[at]) {
             (None, _) => State::Drift(Change::new(self.title()).risk(Risk::Reboots)),
             // A node that is shutting down may kill the read.
@@ -36,8 +36,8 @@ impl Act for NodeReboot {
         }
     }
 
-    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        Ok(vec![Order::new(at, Cmd::write(SYSTEMD))])
+    fn writes(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        Ok(vec![WriteCommand::new(at, Cmd::write(SYSTEMD))])
     }
 
     fn settle(&self) -> Option<Settle> {

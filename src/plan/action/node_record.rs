@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use crate::node::{At, Cmd};
-use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
+use crate::plan::action::{Act, ByHand, NodeValue, ProbeOutputs, State, WriteCommand, output_of};
 
 /// The UUID of what was created, in both nodes' records.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -61,7 +61,7 @@ impl NodeRecord {
     /// The missing records: node, file and content.
     fn missing(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<(At, String, String)>, String> {
         let texts = At::BOTH.map(|at| seen.only(at).text());
-        let value = |at: At, key: &str| texts[at].lines().find_map(|line| line.strip_prefix(key)).map(plain);
+        let value = |at: At, key: &str| texts[at].lines().find_map(|line| line.strip_prefix(key)).map(hex_digits);
         let file = |name: &str| format!("{}-{}.{name}", self.kind(), self.resource);
         let mut missing = Vec::new();
         match self.made {
@@ -78,7 +78,7 @@ impl NodeRecord {
             Made::Ocfs2 => {
                 let on_disk = texts
                     .iter()
-                    .find_map(|text| text.lines().find_map(|line| line.trim().strip_prefix("UUID: ")).map(plain));
+                    .find_map(|text| text.lines().find_map(|line| line.trim().strip_prefix("UUID: ")).map(hex_digits));
                 let recorded = At::BOTH.map(|at| value(at, "made="));
                 let Some(uuid) = recorded.iter().flatten().next().cloned().or(on_disk) else {
                     return Err("the file system does not exist yet".to_owned());
@@ -95,7 +95,7 @@ impl NodeRecord {
 }
 
 /// Reduces a record to its hex digits. hapair writes only UUIDs there, so anything else is foreign.
-fn plain(value: &str) -> String {
+fn hex_digits(value: &str) -> String {
     value.chars().filter(char::is_ascii_hexdigit).collect()
 }
 
@@ -111,7 +111,7 @@ impl Act for NodeRecord {
         vec![Cmd::read_sh(READ, [self.kind(), &self.resource, &self.device])]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         match self.missing(seen) {
             Err(why) => State::Unknown(why),
             Ok(missing) if missing.is_empty() => State::Satisfied,
@@ -126,16 +126,19 @@ impl Act for NodeRecord {
         let makers = if self.made == Made::Drbd { &At::BOTH[..] } else { &At::BOTH[..1] };
         let outputs = At::BOTH.map(|at| {
             let made = if makers.contains(&at) { format!("made={}\n", made[at]) } else { String::new() };
-            vec![says(made)]
+            vec![output_of(made)]
         });
         let record = format!("/var/lib/hapair/{}-{}.made", self.kind(), self.resource);
-        let told = |at: &At| Told { text: made[*at].to_owned(), at: *at, read: Cmd::read(["cat", &record]) };
+        let told = |at: &At| NodeValue { text: made[*at].to_owned(), at: *at, read: Cmd::read(["cat", &record]) };
         ByHand::when(self, at, outputs, makers.iter().map(told).collect())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let missing = self.missing(seen).map_err(anyhow::Error::msg)?;
-        Ok(missing.into_iter().map(|(at, file, uuid)| Order::new(at, Cmd::write_sh(NOTE, [file, uuid]))).collect())
+        Ok(missing
+            .into_iter()
+            .map(|(at, file, uuid)| WriteCommand::new(at, Cmd::write_sh(NOTE, [file, uuid])))
+            .collect())
     }
 }
 
@@ -157,13 +160,13 @@ mod tests {
 
     fn orders(made: Made, texts: [&str; 2]) -> Vec<(At, Vec<String>)> {
         with(made, texts, |record, seen| {
-            let orders = record.orders(At::First, seen).expect("orders");
+            let orders = record.writes(At::First, seen).expect("orders");
             orders.into_iter().map(|order| (order.at, order.cmd.argv[4..].to_vec())).collect()
         })
     }
 
     fn judge(made: Made, texts: [&str; 2]) -> State {
-        with(made, texts, |record, seen| record.judge(At::First, seen))
+        with(made, texts, |record, seen| record.evaluate(At::First, seen))
     }
 
     #[test]

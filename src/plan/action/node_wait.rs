@@ -70,7 +70,7 @@ impl NodeWait {
         matches!(self.goal, Goal::Connected | Goal::Synced)
     }
 
-    fn judge_drbd(&self, proc: &str) -> State {
+    fn evaluate_drbd(&self, proc: &str) -> State {
         let proc = drbd::proc(proc);
         let (mut missing, mut resyncs) = (Vec::new(), Vec::new());
         for minor in &self.minors {
@@ -78,7 +78,7 @@ impl NodeWait {
                 missing.push(format!("drbd{minor} is not up"));
                 continue;
             };
-            if device.whole() || (self.goal == Goal::Connected && device.connected()) {
+            if device.is_in_sync() || (self.goal == Goal::Connected && device.connected()) {
                 continue;
             }
             let state = format!("drbd{minor} is {} and {}/{}", device.connection, device.disk, device.peer_disk);
@@ -100,25 +100,25 @@ impl NodeWait {
         }))
     }
 
-    fn judge_cluster(&self, view: &ClusterView) -> State {
+    fn evaluate_cluster(&self, view: &ClusterView) -> State {
         let name = &self.node;
         let Some(node) = view.node(name) else {
             return waiting(&self.title(), &[format!("{name} is not known to the cluster")]);
         };
-        let state = format!("{name} is {}", node.word());
+        let state = format!("{name} is {}", node.state_label());
         let (mut missing, mut failures) = (Vec::new(), Vec::new());
         match self.goal {
             Goal::Resources => {
                 missing = view.missing_resources(&self.resources);
                 // Right after the start command, the cluster may still show the old target role.
-                let off = view.resources.iter().filter(|it| self.resources.contains(&it.id) && it.is_to_stop());
+                let off = view.resources.iter().filter(|it| self.resources.contains(&it.id) && it.is_target_stopped());
                 missing.extend(off.map(|resource| format!("{} is off", resource.id)));
-                failures = view.hopeless(&self.resources, &[]);
+                failures = view.permanent_problems(&self.resources, &[]);
             }
             Goal::Started => {
                 missing = view.missing_resources(&[]);
-                let wanted = view.resources.iter().filter(|it| it.clone.is_none() && !it.is_to_stop());
-                failures = view.hopeless(&wanted.map(|it| it.id.clone()).collect::<Vec<_>>(), &[]);
+                let wanted = view.resources.iter().filter(|it| it.clone.is_none() && !it.is_target_stopped());
+                failures = view.permanent_problems(&wanted.map(|it| it.id.clone()).collect::<Vec<_>>(), &[]);
             }
             Goal::Drained => {
                 missing.extend((!node.standby || !node.is_ready()).then(|| state.clone()));
@@ -135,7 +135,7 @@ impl NodeWait {
                 // A stopped VM does not affect the node's readiness, but a VM that is migrating back is waited for.
                 let counts = |it: &&ResourceView| it.clone.is_some() || it.pending.is_some() || it.nodes.len() > 1;
                 let needed = view.resources.iter().filter(counts).chain(view.fencing_devices());
-                let needed: Vec<&str> = needed.map(ResourceView::top).collect();
+                let needed: Vec<&str> = needed.map(ResourceView::top_level_id).collect();
                 missing.extend(view.down().into_iter().filter(|(id, _)| needed.contains(id)).map(|(_, what)| what));
                 let bans = view.bans.iter().filter(|ban| ban.node == *name && ban.id.starts_with(HANDLER_BAN));
                 missing.extend(bans.map(|ban| format!("the constraint {} is still set", ban.id)));
@@ -161,18 +161,18 @@ impl Act for NodeWait {
         vec![if self.asks_drbd() { Cmd::read(["cat", "/proc/drbd"]) } else { Cmd::read(CRM_MON) }]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let [output] = seen.outputs[at] else { return State::Unknown("the node was not asked".to_owned()) };
         if self.asks_drbd() {
-            return self.judge_drbd(&output.text());
+            return self.evaluate_drbd(&output.text());
         }
         match ClusterView::parse(&output.text()) {
-            Ok(view) if output.ok() => self.judge_cluster(&without_idle_devices(view)),
+            Ok(view) if output.ok() => self.evaluate_cluster(&without_idle_devices(view)),
             _ => waiting(&self.title(), &["the cluster does not answer".to_owned()]),
         }
     }
 
-    fn goes_on_alone(&self) -> bool {
+    fn waits_without_lock(&self) -> bool {
         self.goal == Goal::Synced
     }
 
@@ -185,7 +185,7 @@ impl Act for NodeWait {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::status::tests::view;
+    use crate::diagnosis::status::tests::view;
     use crate::pair::cluster::BanView;
 
     fn wait(goal: Goal) -> NodeWait {
@@ -210,7 +210,7 @@ mod tests {
         ] {
             let proc = format!(" 1: cs:{connection} ro:Secondary/Primary ds:{disks} C\n");
             assert_eq!(
-                [Goal::Connected, Goal::Synced].map(|goal| verdict(&wait(goal).judge_drbd(&proc))),
+                [Goal::Connected, Goal::Synced].map(|goal| verdict(&wait(goal).evaluate_drbd(&proc))),
                 verdicts,
                 "{proc}"
             );
@@ -220,7 +220,7 @@ mod tests {
     #[test]
     fn a_node_is_drained_when_it_is_empty_and_ready_when_no_ban_is_left() {
         let verdicts =
-            |view: &ClusterView| [Goal::Drained, Goal::Ready].map(|goal| verdict(&wait(goal).judge_cluster(view)));
+            |view: &ClusterView| [Goal::Drained, Goal::Ready].map(|goal| verdict(&wait(goal).evaluate_cluster(view)));
         let mut view = view();
         assert_eq!(verdicts(&view), ["waits", "done"]);
         view.bans.push(BanView { id: format!("{HANDLER_BAN}vm01"), node: "node1".to_owned(), ..BanView::default() });

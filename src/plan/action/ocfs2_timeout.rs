@@ -11,10 +11,10 @@ use serde::{Deserialize, Serialize};
 
 use super::given::{flag, number};
 use super::probe::first_ok;
-use super::{Act, ByHand, Order, ProbeOutputs, State};
+use super::{Act, ByHand, ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::CRM_MON;
-use crate::pair::fencing::{look, parse};
+use crate::pair::fencing::{parse, query};
 use crate::pair::health::cluster_view;
 
 /// `/etc/default/o2cb` reads this file, if it exists.
@@ -72,12 +72,12 @@ impl Act for Ocfs2Timeout {
     fn reads(&self, _at: At) -> Vec<Cmd> {
         vec![
             Cmd::read(CRM_MON),
-            look(),
+            query(),
             Cmd::read(["cat", "/sys/kernel/config/cluster/ocfs2/heartbeat/dead_threshold"]),
         ]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let ([cluster, _record, _live], now) = (seen.of_both(), live(seen));
         if !self.is_measured && now.is_none_or(|now| now >= USUAL * self.pace) {
             return State::Satisfied;
@@ -105,17 +105,17 @@ impl Act for Ocfs2Timeout {
         Ok(ByHand::default())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let threshold = (self.wanted(seen).1 / 2 + 1).to_string();
         let call = |words: &[&str]| Cmd::write_sh(SCRIPT, words.iter().copied()).timeout(Duration::from_secs(900));
-        let write = Order::both(&call(&["write", FILE, &threshold]));
-        Ok(write.into_iter().chain([Order::new(At::First, call(&["restart"]))]).collect())
+        let write = WriteCommand::both(&call(&["write", FILE, &threshold]));
+        Ok(write.into_iter().chain([WriteCommand::new(At::First, call(&["restart"]))]).collect())
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::says;
+    use super::super::output_of;
     use super::*;
 
     fn wanted(is_measured: bool, times: &[&str]) -> (u64, u64) {
@@ -124,7 +124,8 @@ mod tests {
                 format!("victim= by= method= date= old-boot= new-boot= configuration= device-seconds={seconds}");
             fields.split(' ').map(|field| format!("fencing-node{number}.proved {field}\n")).collect::<String>()
         };
-        let outputs = [says(""), says(times.iter().enumerate().map(record).collect::<String>()), says("")];
+        let outputs =
+            [output_of(""), output_of(times.iter().enumerate().map(record).collect::<String>()), output_of("")];
         let seen = ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING };
         Ocfs2Timeout { is_measured, lost_after: 5, pace: 1 }.wanted(&seen)
     }

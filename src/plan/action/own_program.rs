@@ -9,8 +9,8 @@ use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
 use super::command::{Command, script};
-use super::undoing::Undoing;
-use super::{Act, ByHand, Order, ProbeOutputs, State};
+use super::undoing::UndoContext;
+use super::{Act, ByHand, ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd, Output};
 
 /// What `hapair build` prints: the version, the time of the commit in seconds (0 if unknown), and a hash of the sources.
@@ -78,7 +78,7 @@ impl OwnProgram {
 
     /// If this build does not run on a node, returns the reason, and whether the node has another hapair. `output` is
     /// the output of the action's read.
-    pub fn unfit(output: &Output) -> Option<(String, bool)> {
+    pub fn incompatibility(output: &Output) -> Option<(String, bool)> {
         let there: Vec<String> = ["package", "copy"].into_iter().filter_map(|key| value(output, key)).collect();
         let why = value(output, "why").filter(|_| !there.iter().any(|build| is_at_least(build, BUILD)))?;
         Some((why, there.iter().any(|build| !build.is_empty())))
@@ -94,7 +94,7 @@ impl Act for OwnProgram {
         vec![Cmd::read_sh(SCRIPT, ["read", &self.path])]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         match Self::todo(seen.only(at), BUILD) {
             Todo::Nothing => State::Satisfied,
             Todo::Copy => State::drift(self.title()),
@@ -102,14 +102,14 @@ impl Act for OwnProgram {
         }
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         if Self::todo(seen.only(at), BUILD) == Todo::Remove {
-            return Ok(vec![Order::new(at, Cmd::write(["rm", "-f", "--", &self.path]))]);
+            return Ok(vec![WriteCommand::new(at, Cmd::write(["rm", "-f", "--", &self.path]))]);
         }
         let mut program = Vec::new();
         running().and_then(|mut file| file.read_to_end(&mut program)).with_context(|| format!("reading {RUNNING}"))?;
         let arguments = ["write", &self.path, BUILD, &program.len().to_string()];
-        Ok(vec![Order::new(at, Cmd::write_sh(SCRIPT, arguments).stdin(program))])
+        Ok(vec![WriteCommand::new(at, Cmd::write_sh(SCRIPT, arguments).stdin(program))])
     }
 
     /// A manual install does not copy hapair.
@@ -117,7 +117,7 @@ impl Act for OwnProgram {
         Ok(ByHand::default())
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         const REMOVE: &str =
             r#"cd /var/lib/hapair && { [ ! -e program-copied ] || rm -f "$1"; } && rm -f program-copied program-unfit"#;
         const NOTHING: &str = "[ ! -e /var/lib/hapair/program-copied ] && [ ! -e /var/lib/hapair/program-unfit ]";
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
     use crate::node::Transport as _;
     use crate::node::local::Local;
-    use crate::plan::action::says;
+    use crate::plan::action::output_of;
 
     #[test]
     fn a_node_is_never_downgraded() {
@@ -149,7 +149,7 @@ mod tests {
             ("unfit 0.10.0 500 own\nwhy no\n", Todo::Nothing),
             ("unfit 0.10.0 500 a\nwhy no\n", Todo::Copy),
         ] {
-            assert_eq!(OwnProgram::todo(&says(there), "0.10.0 500 own"), todo, "{there}");
+            assert_eq!(OwnProgram::todo(&output_of(there), "0.10.0 500 own"), todo, "{there}");
         }
     }
 
@@ -169,7 +169,7 @@ mod tests {
         let found = run(&["read", &path], "");
         assert_eq!(value(&found, "copy").as_deref(), Some("0.0.1 1 old"));
         assert_eq!(OwnProgram::todo(&found, BUILD), Todo::Nothing);
-        assert_eq!(OwnProgram::unfit(&found), Some(("version GLIBC_9 not found".to_owned(), true)));
+        assert_eq!(OwnProgram::incompatibility(&found), Some(("version GLIBC_9 not found".to_owned(), true)));
         assert!(!run(&["write", &path, BUILD, "999"], "#!/bin/sh\n").ok(), "a part of it");
         assert!(write(BUILD, &format!("#!/bin/sh\necho {BUILD}\n")));
         assert_eq!(run(&["read", &path], "").line(), format!("copy {BUILD}"));

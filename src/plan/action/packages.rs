@@ -12,7 +12,7 @@ pub use failure::source_advice;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::{Act, Order, ProbeOutputs, Settle, State};
+use super::{Act, ProbeOutputs, Settle, State, WriteCommand};
 use crate::change::{Change, Progress};
 use crate::node::{At, Cmd};
 use crate::pair::refusal::{Refusal, RefusalKind};
@@ -129,7 +129,7 @@ impl Act for Packages {
         vec![Cmd::read_sh(&format!("{ALIVE}{READ}"), names)]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         if self.list().is_empty() {
             return State::Satisfied;
         }
@@ -178,7 +178,7 @@ impl Act for Packages {
                 let next = "continue: the next run finishes it".to_owned();
                 (Refusal::new(RefusalKind::Failed, what, next), FRESH_IF_KILLED)
             }
-            Some(code) => (failure::words(code, &run.join("\n")), FRESH),
+            Some(code) => (failure::explain(code, &run.join("\n")), FRESH),
         };
         if ours && age <= fresh {
             return State::Refused(refusal);
@@ -186,15 +186,15 @@ impl Act for Packages {
         State::drift(format!("{todo} (the last attempt failed: {})", refusal.what.lines().next().unwrap_or_default()))
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some("The packages stay installed.".to_owned())
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let text = seen.asked(at).then(|| seen.only(at).text());
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        let text = seen.was_queried(at).then(|| seen.only(at).text());
         let args = self.args(text.as_deref());
         let start = Cmd::write_sh(&format!("{ALIVE}{START}"), args).stdin(RUN);
-        Ok(vec![Order::new(at, start)])
+        Ok(vec![WriteCommand::new(at, start)])
     }
 
     fn settle(&self) -> Option<Settle> {
@@ -302,7 +302,7 @@ mod tests {
 
     fn judge(packages: &Packages, code: i32, text: &str) -> State {
         let outputs = [Output { code, stdout: text.as_bytes().to_vec(), stderr: Vec::new() }];
-        packages.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
+        packages.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     fn summary(state: State) -> (String, Option<Progress>) {
@@ -394,7 +394,7 @@ mod tests {
         let args = |text: &str| {
             let outputs = [Output { stdout: text.as_bytes().to_vec(), ..Output::default() }];
             let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
-            packages.orders(At::First, &seen).expect("orders")[0].cmd.argv[6..].to_vec()
+            packages.writes(At::First, &seen).expect("orders")[0].cmd.argv[6..].to_vec()
         };
         assert_eq!(args("a install ok installed\n\n"), ["cpio", "a"]);
         assert_eq!(args("\n"), ["cpio", "a-static"]);
@@ -450,7 +450,7 @@ mod tests {
         let seen = ProbeOutputs { outputs: [&[], &[]], ..ProbeOutputs::NOTHING };
         let mut packages = packages();
         packages.mirror = "file:/h ./".to_owned();
-        let orders = packages.orders(At::First, &seen).expect("orders");
+        let orders = packages.writes(At::First, &seen).expect("orders");
         assert_eq!(orders[0].cmd.argv[4..], ["file:/h ./", "corosync", "at", "corosync"]);
         assert_eq!(orders[0].cmd.stdin, RUN.as_bytes());
         packages.names = "at --purge".to_owned();

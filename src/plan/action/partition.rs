@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 use super::given::{flag, in_words, number};
 use crate::answers::MAPPED_DEVICE;
 use crate::node::{At, Cmd};
-use crate::pair::device::{self, Consent, Device, Holds, Target, bytes};
-use crate::pair::lvm::{self, Claim, Lvm};
+use crate::pair::device::{self, Consent, Device, DeviceContent, Target, bytes};
+use crate::pair::lvm::{self, Lvm, PoolDeviceState};
 use crate::pair::refusal::RefusalKind;
-use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State};
+use crate::plan::action::{Act, ByHand, ProbeOutputs, State, WriteCommand};
 
-use super::drbd_metadata::{both, evidence};
+use super::drbd_metadata::{combine_results, evidence};
 
 /// The preflight check under which this action's refusals are reported.
 const CHECK: &str = "backing-device";
@@ -118,33 +118,33 @@ impl Partition {
     }
 
     /// What is to be done on one node, regardless of the other.
-    fn judge_one(&self, at: At, devices: &[Device; 2], seen: &ProbeOutputs<'_>) -> Result<Todo, State> {
+    fn evaluate_node(&self, at: At, devices: &[Device; 2], seen: &ProbeOutputs<'_>) -> Result<Todo, State> {
         let [_probe, lvm] = seen.of(at);
         let device = &devices[at];
         if self.pool {
             match Lvm::parse(lvm).claim(device, &self.cluster) {
-                Claim::Free => {}
-                Claim::Ours | Claim::HalfMade => return Ok(Todo::Nothing),
-                Claim::Refused(kind, what, next) => return Err(State::refused(kind, what, next)),
+                PoolDeviceState::Free => {}
+                PoolDeviceState::Ours | PoolDeviceState::Interrupted => return Ok(Todo::Nothing),
+                PoolDeviceState::Refused(kind, what, next) => return Err(State::refused(kind, what, next)),
             }
         }
         if let Some((what, next)) = device.unusable() {
             return Err(State::preflight(what, next));
         }
         if device.block {
-            return match device.holds(&self.erase[at], &evidence(&self.cluster, at, devices, seen)) {
-                Holds::Foreign { what, next } => Err(State::refused(RefusalKind::Consent, what, next)),
+            return match device.classify(&self.erase[at], &evidence(&self.cluster, at, devices, seen)) {
+                DeviceContent::Foreign { what, next } => Err(State::refused(RefusalKind::Consent, what, next)),
                 _ => Ok(Todo::Nothing),
             };
         }
         if self.devices[at] == MAPPED_DEVICE {
             return Err(State::Unknown(format!("{}: the logical volume is not there yet", self.nodes[at])));
         }
-        self.judge_missing(at, device)
+        self.evaluate_missing(at, device)
     }
 
     /// For a missing device: what could be created.
-    fn judge_missing(&self, at: At, d: &Device) -> Result<Todo, State> {
+    fn evaluate_missing(&self, at: At, d: &Device) -> Result<Todo, State> {
         let refuse = |what: String, next: &str| Err(State::preflight(what, next));
         let path = &d.path;
         let Some((disk, number)) = device::split(path) else {
@@ -202,7 +202,7 @@ impl Partition {
         let last = if label == Label::Dos { last.min(u64::from(u32::MAX) - 1) } else { last };
         let free = (last + 1).saturating_sub(t.free) * table.sector;
         let size = bytes(free);
-        if free < device::SMALLEST {
+        if free < device::MIN_SIZE {
             return refuse(
                 format!("there is no {path}, and {disk} has only {size} free after its last partition"),
                 "free some space, or name another `device`",
@@ -263,7 +263,7 @@ impl Partition {
                 "use `create: rest`: then the new partition becomes as large as the existing one",
             ));
         }
-        if wish > room || wish < device::SMALLEST {
+        if wish > room || wish < device::MIN_SIZE {
             return Err(State::preflight(
                 format!("a partition of {} can't be created. {}", bytes(wish), sizes()),
                 "choose another size or another device",
@@ -278,19 +278,20 @@ impl Partition {
     }
 
     fn todo(&self, devices: &[Device; 2], seen: &ProbeOutputs<'_>) -> Result<([Todo; 2], u64), State> {
-        let one =
-            |at: At| self.judge_one(at, devices, seen).map_err(|state| state.under(CHECK).only(at, &self.nodes[at]));
-        let todo = both(&self.nodes, At::BOTH.map(one))?;
+        let one = |at: At| {
+            self.evaluate_node(at, devices, seen).map_err(|state| state.under_check(CHECK).only(at, &self.nodes[at]))
+        };
+        let todo = combine_results(&self.nodes, At::BOTH.map(one))?;
         if todo.iter().any(|todo| matches!(todo, Todo::Announce(_))) {
             return Ok((todo, 0));
         }
-        let size = self.size(devices, &todo).map_err(|state| state.under(CHECK))?;
+        let size = self.size(devices, &todo).map_err(|state| state.under_check(CHECK))?;
         Ok((todo, size))
     }
 }
 
 /// Precedes the command to type if the partition is missing.
-pub const MAKE_IT: &str = " If it is missing, create it after the last partition, on each node: ";
+pub const CREATE_HINT: &str = " If it is missing, create it after the last partition, on each node: ";
 
 impl Act for Partition {
     fn title(&self) -> String {
@@ -299,11 +300,11 @@ impl Act for Partition {
 
     fn reads(&self, at: At) -> Vec<Cmd> {
         let mut reads = vec![device::probe(&self.target(at))];
-        reads.extend(self.pool.then(|| lvm::look(&self.devices[at])));
+        reads.extend(self.pool.then(|| lvm::query(&self.devices[at])));
         reads
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let devices = Self::devices(seen);
         let (todo, size) = match self.todo(&devices, seen) {
             Ok(found) => found,
@@ -341,21 +342,21 @@ impl Act for Partition {
         let make = if self.create == "no" {
             String::new()
         } else {
-            format!("{MAKE_IT}echo size={size} | sfdisk --append --no-reread {disk} && partx -u {disk}.")
+            format!("{CREATE_HINT}echo size={size} | sfdisk --append --no-reread {disk} && partx -u {disk}.")
         };
         let decide = format!(
             "{} must exist on both nodes, with the same size, and must not be in use.{make} Everything on it is lost after this.",
             in_words(&self.devices)
         );
-        let there = |at: At| Order::new(at, Cmd::write_sh(THERE, [&self.devices[at]]));
+        let there = |at: At| WriteCommand::new(at, Cmd::write_sh(THERE, [&self.devices[at]]));
         Ok(ByHand { decide: Some(decide), orders: At::BOTH.map(there).to_vec(), ..ByHand::default() })
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some(format!("The partitions {} stay as they are, with everything on them.", self.devices.join(" and ")))
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let devices = Self::devices(seen);
         let (todo, size) = self.todo(&devices, seen).map_err(|state| anyhow!("must not be done: {state:?}"))?;
         let mut orders = Vec::new();
@@ -377,7 +378,7 @@ impl Act for Partition {
                     ],
                 ),
             };
-            orders.push(Order::new(at, cmd));
+            orders.push(WriteCommand::new(at, cmd));
         }
         Ok(orders)
     }

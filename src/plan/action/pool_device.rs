@@ -3,11 +3,11 @@
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
-use super::{Act, Order, ProbeOutputs, State};
+use super::{Act, ProbeOutputs, State, WriteCommand};
 use crate::change::{Change, Risk};
 use crate::node::named::Reads;
 use crate::node::{At, Cmd};
-use crate::pair::device::{self, Device, Evidence, Holds, Target};
+use crate::pair::device::{self, Device, DeviceContent, Evidence, Target};
 use crate::pair::lvm::{self, GROUP, Lvm, POOL};
 use crate::pair::refusal::RefusalKind;
 
@@ -49,7 +49,7 @@ impl PoolDevice {
     fn probes(&self) -> Reads {
         vec![
             ("device", device::probe(&self.target())),
-            ("lvm", lvm::look(&self.device)),
+            ("lvm", lvm::query(&self.device)),
             ("extents", Cmd::read_sh(EXTENTS_IN_USE, [&self.device])),
             ("sectors", Cmd::read_sh(SECTOR_SIZES, [self.device.clone(), format!("{GROUP}-{POOL}")])),
         ]
@@ -81,14 +81,14 @@ impl PoolDevice {
             let what = format!("{name} has sectors of {new} bytes, and the pool has {old}");
             return Err(State::preflight(what, "use a disk with the same logical sector size"));
         }
-        let todo = match device.holds(self.erase.trim(), &Evidence::default()) {
-            Holds::Nothing | Holds::HalfMade { .. } => Todo::Add,
-            Holds::Erasable(what) => Todo::Erase(what),
-            Holds::Foreign { what, next } => {
+        let todo = match device.classify(self.erase.trim(), &Evidence::default()) {
+            DeviceContent::Empty | DeviceContent::Interrupted { .. } => Todo::Add,
+            DeviceContent::Erasable(what) => Todo::Erase(what),
+            DeviceContent::Foreign { what, next } => {
                 let next = format!("{next}\n  for this command, that consent is the option --erase");
                 return Err(State::refused(RefusalKind::Consent, what, next));
             }
-            Holds::Ours | Holds::Known(_) => {
+            DeviceContent::Ours | DeviceContent::Unrecorded(_) => {
                 return Err(State::preflight(format!("{name} holds a mirror"), "name another device"));
             }
         };
@@ -105,7 +105,7 @@ impl Act for PoolDevice {
         self.probes().into_iter().map(|(_, read)| read).collect()
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         match self.todo(at, seen) {
             Err(state) => state,
             Ok((Todo::Nothing, _)) => State::Satisfied,
@@ -118,7 +118,7 @@ impl Act for PoolDevice {
         }
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let (script, device) = match self.todo(at, seen) {
             Err(state) => bail!("must not be done: {state:?}"),
             Ok((Todo::Nothing, _)) => return Ok(Vec::new()),
@@ -129,21 +129,21 @@ impl Act for PoolDevice {
         let more = ["", self.erase.trim(), GROUP];
         let add = script.map(|script| device::guarded(&self.target(), &device.raw, &script, &more));
         let extend = Cmd::write_sh(EXTEND, [format!("{GROUP}/{POOL}"), self.device.clone()]);
-        Ok(add.into_iter().chain([extend]).map(|cmd| Order::new(at, cmd)).collect())
+        Ok(add.into_iter().chain([extend]).map(|cmd| WriteCommand::new(at, cmd)).collect())
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::action::says;
+    use crate::plan::action::output_of;
 
     const EMPTY: &str =
         "device=/dev/sdb\nkind=block\nreal=/dev/sdb\nsize=1073741824\nhead=zero\ntail=zero\nmiddle=zero\n";
     const LVM: &str = "installed=yes\nvolume=pool|1073741824|twi-aotz--||3.93|10.1\n";
 
     fn todo(erase: &str, outputs: [&str; 4]) -> Result<Todo, RefusalKind> {
-        let (action, outputs) = (PoolDevice { device: "/dev/sdb".into(), erase: erase.into() }, outputs.map(says));
+        let (action, outputs) = (PoolDevice { device: "/dev/sdb".into(), erase: erase.into() }, outputs.map(output_of));
         match action.todo(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING }) {
             Ok((todo, _)) => Ok(todo),
             Err(State::Refused(refusal)) => Err(refusal.kind),

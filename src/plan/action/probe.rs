@@ -10,17 +10,17 @@ pub struct ProbeOutputs<'a> {
     /// gets only the outputs of its own node.
     pub outputs: [&'a [Output]; 2],
     /// What only the journal knows.
-    pub memory: &'a Memory,
+    pub memory: &'a JournalFacts,
 }
 
 impl ProbeOutputs<'static> {
     /// No node was queried.
-    pub const NOTHING: Self = Self { outputs: [&[], &[]], memory: &Memory::NOTHING };
+    pub const NOTHING: Self = Self { outputs: [&[], &[]], memory: &JournalFacts::NOTHING };
 }
 
 impl<'a> ProbeOutputs<'a> {
     /// Whether the node was queried at all.
-    pub fn asked(&self, at: At) -> bool {
+    pub fn was_queried(&self, at: At) -> bool {
         !self.outputs[at].is_empty()
     }
 
@@ -54,7 +54,7 @@ pub(super) fn first_ok(outputs: [&Output; 2]) -> Option<(At, &Output)> {
 
 /// Facts that can't be read from the nodes and are stored in the journal.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Memory {
+pub struct JournalFacts {
     /// Boot id that a node had when this run asked it to reboot.
     pub boot_before: [Option<String>; 2],
     /// Like `boot_before`, from an earlier run whose end is not in the journal.
@@ -65,6 +65,6 @@ pub struct Memory {
     pub ocfs2: Option<String>,
 }
 
-impl Memory {
+impl JournalFacts {
     const NOTHING: Self = Self { boot_before: [None, None], rebooted: [None, None], drbd: [None, None], ocfs2: None };
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::boot_entry::{loader, menu_read, next_entry};
 use super::given::init;
-use super::{Act, Order, ProbeOutputs, Settle, State};
+use super::{Act, ProbeOutputs, Settle, State, WriteCommand};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 
@@ -20,7 +20,7 @@ const SYSV: &str = "setsid sh -c 'sleep 1; exec shutdown -r now' </dev/null >/de
 /// What must run after the reboot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Into {
+pub enum BootTarget {
     /// Xen, with this node as its privileged domain.
     Xen,
 }
@@ -30,7 +30,7 @@ pub enum Into {
 #[serde(deny_unknown_fields)]
 pub struct Reboot {
     /// What must run after the reboot.
-    pub into: Into,
+    pub into: BootTarget,
     /// `systemd` or `sysv`.
     #[serde(default = "init")]
     pub init: String,
@@ -53,7 +53,7 @@ impl Act for Reboot {
         ]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let [boot_id, hypervisor, menu] = seen.of(at);
         let hypervisor = hypervisor.text();
         let under_xen = hypervisor.lines().any(|line| line == "xen");
@@ -94,13 +94,13 @@ impl Act for Reboot {
         }
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some("The nodes keep running under Xen until they are rebooted.".to_owned())
     }
 
-    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let reboot = if self.init == "sysv" { Cmd::write_sh(SYSV, [] as [&str; 0]) } else { Cmd::write(SYSTEMD) };
-        Ok(vec![Order::new(at, reboot)])
+        Ok(vec![WriteCommand::new(at, reboot)])
     }
 
     fn settle(&self) -> Option<Settle> {
@@ -119,14 +119,14 @@ mod tests {
     use super::*;
     use crate::node::Output;
     use crate::pair::refusal::RefusalKind;
-    use crate::plan::action::Memory;
+    use crate::plan::action::JournalFacts;
 
     fn judge(hypervisor: &str, menu: &str, before: Option<&str>) -> State {
         let outputs =
             ["new\n", hypervisor, menu].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
-        let memory = Memory { boot_before: [before.map(str::to_owned), None], ..Memory::default() };
-        let reboot = Reboot { into: Into::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
-        reboot.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], memory: &memory })
+        let memory = JournalFacts { boot_before: [before.map(str::to_owned), None], ..JournalFacts::default() };
+        let reboot = Reboot { into: BootTarget::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
+        reboot.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &[]], memory: &memory })
     }
 
     #[test]
@@ -149,10 +149,10 @@ mod tests {
     #[test]
     fn a_reboot_that_an_earlier_run_ordered_is_not_silently_repeated() {
         let outputs = ["new\n", "", GRUB].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
-        let reboot = Reboot { into: Into::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
+        let reboot = Reboot { into: BootTarget::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
         let judge = |before: &str| {
-            let memory = Memory { rebooted: [Some(before.to_owned()), None], ..Memory::default() };
-            reboot.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], memory: &memory })
+            let memory = JournalFacts { rebooted: [Some(before.to_owned()), None], ..JournalFacts::default() };
+            reboot.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &[]], memory: &memory })
         };
         assert!(matches!(judge("old"), State::Refused(refusal) if refusal.what.contains("came back without Xen")));
         assert!(matches!(judge("new"), State::Drift(change) if change.risk == Risk::Reboots), "it did not go down");
@@ -170,9 +170,9 @@ mod tests {
     #[test]
     fn a_boot_id_that_could_not_be_read_is_no_new_boot() {
         let outputs = [(); 3].map(|()| Output { code: 143, ..Output::default() });
-        let memory = Memory { boot_before: [Some("old".to_owned()), None], ..Memory::default() };
-        let reboot = Reboot { into: Into::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
-        let state = reboot.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], memory: &memory });
+        let memory = JournalFacts { boot_before: [Some("old".to_owned()), None], ..JournalFacts::default() };
+        let reboot = Reboot { into: BootTarget::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
+        let state = reboot.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &[]], memory: &memory });
         assert_eq!(state, State::drift("wait for the node to go down"));
     }
 }

@@ -9,11 +9,11 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::command::{Command, script};
-use super::undoing::Undoing;
-use super::{Act, Order, ProbeOutputs, State};
+use super::undoing::UndoContext;
+use super::{Act, ProbeOutputs, State, WriteCommand};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
-use crate::pair::unfit::Messaging;
+use crate::pair::unfit::CorosyncConfig;
 
 const READ: &str = include_str!("ring/read.sh");
 const RESET: &str = include_str!("ring/reset.sh");
@@ -29,7 +29,7 @@ pub struct Ring {
 }
 
 #[derive(Debug, Default)]
-struct Found {
+struct RingState {
     running: bool,
     cluster: String,
     names: Vec<String>,
@@ -38,7 +38,7 @@ struct Found {
     resources: Option<u64>,
 }
 
-impl Found {
+impl RingState {
     fn parse(text: &str) -> Self {
         let mut found = Self::default();
         for line in text.lines() {
@@ -57,8 +57,8 @@ impl Found {
         found
     }
 
-    fn messaging(&self) -> Messaging<'_> {
-        Messaging {
+    fn messaging(&self) -> CorosyncConfig<'_> {
+        CorosyncConfig {
             cluster: &self.cluster,
             nodes: &self.names,
             addresses: &self.addresses,
@@ -76,8 +76,8 @@ impl Act for Ring {
         vec![Cmd::read_sh(READ, [] as [&str; 0])]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let found = Found::parse(&seen.only(at).text());
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+        let found = RingState::parse(&seen.only(at).text());
         let messaging = found.messaging();
         if let Some(refusal) = messaging.foreign(&self.cluster, &self.nodes) {
             return State::Refused(refusal);
@@ -97,15 +97,15 @@ impl Act for Ring {
         State::Satisfied
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         const NONE: &str = "[ ! -e /var/lib/pacemaker/cib/cib.xml ]";
         const REMOVE: &str = r"! pidof corosync pacemakerd >/dev/null || { echo 'the cluster is still running: its state was left alone' >&2; exit 1; }
 rm -rf /var/lib/corosync/* /var/lib/pacemaker/pengine/* /var/lib/pacemaker/cib/*";
         vec![script("remove the cluster's own state (the CIB)", REMOVE, NONE, [""; 0])]
     }
 
-    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        Ok(vec![Order::new(at, Cmd::write_sh(RESET, [] as [&str; 0]))])
+    fn writes(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        Ok(vec![WriteCommand::new(at, Cmd::write_sh(RESET, [] as [&str; 0]))])
     }
 }
 
@@ -118,7 +118,7 @@ mod tests {
     fn judge(text: &str) -> State {
         let ring = Ring { cluster: "xencluster".to_owned(), nodes: ["node1".to_owned(), "node2".to_owned()] };
         let out = [Output { code: 0, stdout: text.into(), stderr: Vec::new() }];
-        ring.judge(At::First, &ProbeOutputs { outputs: [&out, &[]], ..ProbeOutputs::NOTHING })
+        ring.evaluate(At::First, &ProbeOutputs { outputs: [&out, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -5,10 +5,10 @@ use std::time::Duration;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::command::{Command, nothing, script};
-use super::given::{init, wish};
-use super::undoing::Undoing;
-use super::{Act, Order, ProbeOutputs, Settle, State};
+use super::command::{Command, no_op, script};
+use super::given::{init, optional_flag};
+use super::undoing::UndoContext;
+use super::{Act, ProbeOutputs, Settle, State, WriteCommand};
 use crate::node::{At, Cmd};
 
 /// Starts or stops a service. On failure, prints the service's last log messages, which are more informative than
@@ -43,13 +43,13 @@ pub struct Service {
     /// Name without `.service`.
     pub name: String,
     /// Whether the service starts at boot: `true`, `false` or empty.
-    #[serde(default, deserialize_with = "wish")]
+    #[serde(default, deserialize_with = "optional_flag")]
     pub enabled: Option<bool>,
     /// Whether the service is running: `true`, `false` or empty.
-    #[serde(default, deserialize_with = "wish")]
+    #[serde(default, deserialize_with = "optional_flag")]
     pub active: Option<bool>,
     /// Whether the service is masked, so that nothing can start it: `true`, `false` or empty.
-    #[serde(default, deserialize_with = "wish")]
+    #[serde(default, deserialize_with = "optional_flag")]
     pub masked: Option<bool>,
     /// `systemd` or `sysv`.
     #[serde(default = "init")]
@@ -61,7 +61,7 @@ pub struct Service {
 
 /// The current state of a service.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Is {
+struct UnitState {
     known: bool,
     enabled: bool,
     active: bool,
@@ -87,7 +87,7 @@ impl Service {
     }
 
     /// Whether the service has to be unmasked. The package install masks services that must not start by themselves.
-    fn is_free(&self) -> bool {
+    fn must_be_unmasked(&self) -> bool {
         self.masked.map_or(self.is_wanted(), |masked| !masked)
     }
 
@@ -104,7 +104,7 @@ impl Service {
         links
     }
 
-    fn is(&self, text: &str) -> Is {
+    fn parse_state(&self, text: &str) -> UnitState {
         let value = |key: &str| {
             text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix('=')).unwrap_or_default().to_owned()
         };
@@ -114,14 +114,14 @@ impl Service {
             let mut links: Vec<&str> =
                 text.lines().filter_map(|line| line.strip_prefix("link=")?.strip_suffix(self.name.as_str())).collect();
             links.sort_unstable();
-            return Is {
+            return UnitState {
                 known: value("script") == "yes",
                 // If the step sets its own sequence numbers, the package's links don't count: they start the service
                 // too early or too late.
                 enabled: value("enabled") == "yes" && (wanted.is_empty() || links == wanted),
                 active,
                 word: if active { "running" } else { "not running" }.to_owned(),
-                ..Is::default()
+                ..UnitState::default()
             };
         }
         let (load, file, word) = (value("LoadState"), value("UnitFileState"), value("ActiveState"));
@@ -133,7 +133,7 @@ impl Service {
             "generated" => !value("WantedBy").is_empty() || !value("RequiredBy").is_empty(),
             _ => pulled_in,
         };
-        Is {
+        UnitState {
             known: load != "not-found" || masked,
             enabled,
             active: word == "active" || word == "reloading",
@@ -144,22 +144,22 @@ impl Service {
     }
 
     /// The state that is assumed of a node that was not queried: the opposite of everything that is wanted.
-    fn opposite(&self) -> Is {
-        Is {
+    fn opposite(&self) -> UnitState {
+        UnitState {
             known: true,
             enabled: self.enabled != Some(true),
             active: self.active != Some(true),
-            masked: self.is_free(),
+            masked: self.must_be_unmasked(),
             pulled_in: false,
             word: "active".to_owned(),
         }
     }
 
     /// The verbs to run, in order, each with a description.
-    fn missing(&self, is: &Is) -> Vec<(&'static str, String)> {
+    fn missing(&self, is: &UnitState) -> Vec<(&'static str, String)> {
         let (name, enabled, active) = (&self.name, self.enabled, self.active);
         let mut verbs = Vec::new();
-        if self.is_free() && is.masked {
+        if self.must_be_unmasked() && is.masked {
             verbs.push(("unmask", format!("unmask {name}")));
         }
         if active == Some(false) && !["inactive", "failed", "not running", ""].contains(&is.word.as_str()) {
@@ -206,12 +206,12 @@ impl Act for Service {
         vec![Cmd::read(["systemctl", "show", "-p", properties, "--", &self.unit()])]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let output = seen.only(at);
         if !output.ok() {
             return State::Unknown(format!("the state of {} can't be read: {}", self.name, output.errors().trim()));
         }
-        let is = self.is(&output.text());
+        let is = self.parse_state(&output.text());
         if !is.known && self.is_wanted() {
             return State::Unknown(format!("there is no service {} yet", self.name));
         }
@@ -226,13 +226,13 @@ impl Act for Service {
     /// Stops only services that this install started; a service that ran before keeps running. The cluster's own
     /// services always belong to the install, even if it ran from another workstation, because a pre-existing cluster
     /// is refused and never adopted.
-    fn undo(&self, _at: At, undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, undoing: &UndoContext<'_>) -> Vec<Command> {
         const OFF: &str = r#"! systemctl -q is-active "$1" && ! systemctl -q is-enabled "$1" 2>/dev/null"#;
         const CLUSTER: [&str; 3] = ["corosync", "pacemaker", "heartbeat"];
         let ours = undoing.begun || CLUSTER.contains(&self.name.as_str());
         if !ours || !self.is_wanted() {
             // The lists of both nodes must have the same length.
-            return vec![nothing(format!("leave the service {} as it is", self.name))];
+            return vec![no_op(format!("leave the service {} as it is", self.name))];
         }
         let title = format!("stop the service {}, and keep it from starting at boot", self.name);
         if self.is_sysv() {
@@ -242,8 +242,8 @@ impl Act for Service {
         vec![script(title, r#"systemctl disable --now -- "$1""#, OFF, [&self.unit()])]
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let is = if seen.asked(at) { self.is(&seen.only(at).text()) } else { self.opposite() };
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        let is = if seen.was_queried(at) { self.parse_state(&seen.only(at).text()) } else { self.opposite() };
         let verbs: Vec<&str> = self.missing(&is).into_iter().map(|(verb, _)| verb).collect();
         // systemd reloads all units after each of these verbs. `--no-reload` suppresses that for all but the last.
         let reloads = |verb: &&str| ["unmask", "disable", "mask", "enable"].contains(verb);
@@ -268,7 +268,7 @@ impl Act for Service {
                 _ => vec![Cmd::write(["systemctl", verb, "--no-reload", "--", &self.unit()])],
             }
         };
-        Ok(verbs.into_iter().enumerate().flat_map(cmd).map(|cmd| Order::new(at, cmd)).collect())
+        Ok(verbs.into_iter().enumerate().flat_map(cmd).map(|cmd| WriteCommand::new(at, cmd)).collect())
     }
 
     fn settle(&self) -> Option<Settle> {
@@ -296,9 +296,9 @@ mod tests {
     fn seen(service: &Service, text: &str) -> (State, Vec<String>) {
         let outputs = [Output { code: 0, stdout: text.as_bytes().to_vec(), stderr: Vec::new() }];
         let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
-        let orders = service.orders(At::First, &seen).expect("orders");
+        let orders = service.writes(At::First, &seen).expect("orders");
         (
-            service.judge(At::First, &seen),
+            service.evaluate(At::First, &seen),
             orders.iter().map(|order| order.cmd.argv[order.cmd.argv.len() - 2..].join(" ")).collect(),
         )
     }

@@ -9,11 +9,11 @@ use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
 use super::command::Command;
-use super::file::before::put_back_shared;
-use super::file::whole::{self, Whole};
+use super::file::before::restore_shared_original;
+use super::file::whole::{self, WantedFile};
 use super::given::{flag, mode};
-use super::undoing::Undoing;
-use super::{Act, Order, ProbeOutputs, RenderedFile, State};
+use super::undoing::UndoContext;
+use super::{Act, ProbeOutputs, RenderedFile, State, WriteCommand};
 use crate::node::{At, Cmd, Output};
 
 /// What stays on the mount after an undo, whoever created it.
@@ -47,7 +47,7 @@ pub struct SharedFile {
 }
 
 /// Appends to the summary of a change to an existing file when that change takes effect.
-pub(super) fn from_when(state: State, holds: &str) -> State {
+pub(super) fn with_effective_time(state: State, holds: &str) -> State {
     match state {
         State::Drift(mut change) if !holds.is_empty() && change.summary.starts_with("change ") => {
             change.summary = format!("{}; this takes effect {holds}", change.summary);
@@ -74,22 +74,22 @@ pub(super) fn not_mounted(mounts: [&Output; 2], guard: &str) -> Option<State> {
 }
 
 /// Evaluates a file on the shared mount. Both nodes must see the wanted file.
-fn judge(seen: &ProbeOutputs<'_>, whole: &Whole<'_>) -> State {
+fn evaluate(seen: &ProbeOutputs<'_>, whole: &WantedFile<'_>) -> State {
     let [_mount, stat, content] = seen.of_both();
     let states = At::BOTH.map(|at| whole.judge(stat[at], content[at]));
     states.into_iter().find(|state| *state != State::Satisfied).unwrap_or(State::Satisfied)
 }
 
 /// The command that writes the file. It runs on the first node, which therefore stores the backup of the previous file.
-pub(super) fn write(whole: &Whole<'_>) -> Order {
-    Order::new(At::First, whole.write())
+pub(super) fn write(whole: &WantedFile<'_>) -> WriteCommand {
+    WriteCommand::new(At::First, whole.write())
 }
 
 impl SharedFile {
-    fn whole(&self) -> Result<Whole<'_>> {
+    fn whole(&self) -> Result<WantedFile<'_>> {
         let content = self.content.as_deref().with_context(|| format!("{}: the step names no template", self.path))?;
         let (bytes, mode) = (content.as_bytes().into(), Some(whole::octal(&self.path, &self.mode)?));
-        Ok(Whole {
+        Ok(WantedFile {
             path: &self.path,
             bytes,
             mode,
@@ -109,28 +109,29 @@ impl Act for SharedFile {
         [mounted(&self.guard)].into_iter().chain(whole::reads(&self.path)).collect()
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [mount, _stat, _content] = seen.of_both();
         match self.whole() {
-            Ok(whole) => not_mounted(mount, &self.guard).unwrap_or_else(|| from_when(judge(seen, &whole), &self.holds)),
+            Ok(whole) => not_mounted(mount, &self.guard)
+                .unwrap_or_else(|| with_effective_time(evaluate(seen, &whole), &self.holds)),
             Err(error) => State::preflight(format!("{error:#}"), "fix the step"),
         }
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
-        vec![put_back_shared(&self.path, &self.guard)]
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
+        vec![restore_shared_original(&self.path, &self.guard)]
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some(STAYS.to_owned())
     }
 
-    fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         Ok(vec![write(&self.whole()?)])
     }
 
     fn files(&self) -> Vec<RenderedFile> {
-        self.whole().iter().map(Whole::rendered).collect()
+        self.whole().iter().map(WantedFile::rendered).collect()
     }
 }
 
@@ -153,7 +154,7 @@ mod tests {
             holds: "from the next start of vm01 on".to_owned(),
             guard: "/drbd0".to_owned(),
         };
-        file.judge(At::First, &ProbeOutputs { outputs: [first, second], ..ProbeOutputs::NOTHING })
+        file.evaluate(At::First, &ProbeOutputs { outputs: [first, second], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

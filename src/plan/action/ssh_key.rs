@@ -3,7 +3,7 @@
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::{Act, Order, ProbeOutputs, State};
+use super::{Act, ProbeOutputs, State, WriteCommand};
 use crate::node::{At, Cmd};
 
 /// Root's SSH folder; if root's home is elsewhere, sshd would not look there either.
@@ -70,7 +70,7 @@ impl Act for SshKey {
         vec![public_key_read(&self.kind)]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let output = seen.only(at);
         let key = format!("{SSH}/id_{}", self.kind);
         match output.code {
@@ -89,12 +89,12 @@ impl Act for SshKey {
         }
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some(format!("Root's own key {SSH}/id_{} stays on each node; the other node no longer accepts it.", self.kind))
     }
 
-    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        Ok(vec![Order::new(at, Cmd::write_sh(MAKE, [SSH, &self.comment, &self.kind]))])
+    fn writes(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        Ok(vec![WriteCommand::new(at, Cmd::write_sh(MAKE, [SSH, &self.comment, &self.kind]))])
     }
 }
 
@@ -106,7 +106,7 @@ mod tests {
     fn judge(code: i32, stdout: &str, stderr: &str) -> State {
         let outputs = [Output { code, stdout: stdout.as_bytes().to_vec(), stderr: stderr.as_bytes().to_vec() }];
         let key = SshKey { comment: "root@node1".to_owned(), kind: "ed25519".to_owned() };
-        key.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
+        key.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -30,11 +30,11 @@ impl Act for SshLogin {
         vec![Cmd::read(LOGIN.split(' ').chain([&self.peer, "true"])).timeout(Duration::from_secs(30))]
     }
 
-    fn judges_silence(&self) -> bool {
+    fn evaluates_timeouts(&self) -> bool {
         true
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let output = seen.only(at);
         let errors = output.errors();
         let last = errors.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default().trim();
@@ -43,7 +43,7 @@ impl Act for SshLogin {
             0 => State::Satisfied,
             127 => State::Unknown("ssh is not installed".to_owned()),
             -1 => State::Unknown("the node was not asked".to_owned()),
-            Output::LATE => State::drift(format!("log in to {peer} as root: no answer within 30 s")),
+            Output::TIMED_OUT => State::drift(format!("log in to {peer} as root: no answer within 30 s")),
             _ => {
                 let hint = if last.contains("Permission denied") {
                     format!("; check PermitRootLogin and AllowUsers in /etc/ssh/sshd_config on {peer}")
@@ -67,7 +67,7 @@ mod tests {
     fn judge(code: i32, stderr: &str) -> State {
         let outputs = [Output { code, stdout: Vec::new(), stderr: stderr.as_bytes().to_vec() }];
         let login = SshLogin { peer: "node2".to_owned() };
-        login.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
+        login.evaluate(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

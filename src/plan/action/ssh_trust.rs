@@ -12,8 +12,8 @@ use super::command::{Command, script};
 use super::file::whole::reads;
 use super::file::{backup_name, edit};
 use super::ssh_key::{SSH, kind, public_key_read};
-use super::undoing::Undoing;
-use super::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
+use super::undoing::UndoContext;
+use super::{Act, ByHand, NodeValue, ProbeOutputs, State, WriteCommand, output_of};
 use crate::node::{At, Cmd, Output};
 
 /// Prints the line numbers of the hashed entries for these names, which only ssh-keygen can identify. `$1` known_hosts,
@@ -47,7 +47,7 @@ pub struct SshTrust {
 }
 
 /// The SSH keys and files of one node.
-struct Has {
+struct SshState {
     /// Root's public key.
     key: String,
     folder_mode: Option<String>,
@@ -65,13 +65,13 @@ impl SshTrust {
         [&self.nodes[at.peer()], &self.addresses[at.peer()]]
     }
 
-    fn has(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Has> {
+    fn ssh_state(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<SshState> {
         let [key, hashed, host_keys, folder, file, authorized, known] = seen.of(at);
         let (name, host_keys) = (&self.nodes[at], host_keys.line());
         ensure!(key.ok(), "root of {name} has no key yet");
         ensure!(!host_keys.is_empty(), "{name} has no host keys in /etc/ssh");
         let mode = |stat: &Output| stat.line().split_whitespace().next().map(str::to_owned);
-        Ok(Has {
+        Ok(SshState {
             key: key.line(),
             hashed: hashed.text().lines().filter_map(|line| line.parse().ok()).collect(),
             host_keys,
@@ -83,10 +83,10 @@ impl SshTrust {
     }
 
     /// The write commands that a node still needs, each with its reason.
-    fn missing(&self, at: At, own: &Has, peer: &Has) -> Vec<(String, Order)> {
+    fn missing(&self, at: At, own: &SshState, peer: &SshState) -> Vec<(String, WriteCommand)> {
         let (name, peer_name) = (&self.nodes[at], &self.nodes[at.peer()]);
         let mut missing = Vec::new();
-        let mut order = |why: String, cmd| missing.push((format!("{name}: {why}"), Order::new(at, cmd)));
+        let mut order = |why: String, cmd| missing.push((format!("{name}: {why}"), WriteCommand::new(at, cmd)));
         if own.folder_mode.as_deref() != Some("700") {
             let make = Cmd::write(["install", "-d", "-m", "0700", "-o", "root", "-g", "root", SSH]);
             order(format!("make {SSH} private"), make);
@@ -109,8 +109,8 @@ impl SshTrust {
         missing
     }
 
-    fn all(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<(String, Order)>> {
-        let (first, second) = (self.has(At::First, seen)?, self.has(At::Second, seen)?);
+    fn all(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<(String, WriteCommand)>> {
+        let (first, second) = (self.ssh_state(At::First, seen)?, self.ssh_state(At::Second, seen)?);
         Ok([self.missing(At::First, &first, &second), self.missing(At::Second, &second, &first)].concat())
     }
 }
@@ -173,7 +173,7 @@ impl Act for SshTrust {
         ]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         match self.all(seen) {
             Ok(missing) if missing.is_empty() => State::Satisfied,
             Ok(missing) => {
@@ -184,7 +184,7 @@ impl Act for SshTrust {
         }
     }
 
-    fn undo(&self, at: At, undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, at: At, undoing: &UndoContext<'_>) -> Vec<Command> {
         // A key that was there before hapair wrote to the file (`backup`) must not be removed.
         const KEY: &str = r#"set -eu
 # An empty text would match every line.
@@ -238,14 +238,14 @@ was=
             let node = at.index() + 1;
             let texts = [format!("ssh-key of-node-{node}"), String::new(), format!("ssh-host-key of-node-{node}")];
             for (text, read) in texts.iter().zip(self.reads(at)).filter(|(text, _)| !text.is_empty()) {
-                told.push(Told { text: text.clone(), at, read });
+                told.push(NodeValue { text: text.clone(), at, read });
             }
-            texts.map(says).to_vec()
+            texts.map(output_of).to_vec()
         });
         ByHand::when(self, at, outputs, told)
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         Ok(self.all(seen)?.into_iter().map(|(_, order)| order).collect())
     }
 }
@@ -374,10 +374,10 @@ mod tests {
     fn both_ways() {
         let pair = [outputs("node1", "node2", true), outputs("node2", "node1", true)];
         let seen = ProbeOutputs { outputs: [&pair[0], &pair[1]], ..ProbeOutputs::NOTHING };
-        assert_eq!(trust().judge(At::First, &seen), State::Satisfied);
+        assert_eq!(trust().evaluate(At::First, &seen), State::Satisfied);
         let pair = [outputs("node1", "node2", false), outputs("node2", "node1", true)];
         let seen = ProbeOutputs { outputs: [&pair[0], &pair[1]], ..ProbeOutputs::NOTHING };
-        let orders = trust().orders(At::First, &seen).expect("orders");
+        let orders = trust().writes(At::First, &seen).expect("orders");
         assert_eq!(orders.len(), 3);
         assert!(orders.iter().all(|order| order.at == At::First));
         assert_eq!(orders[0].cmd.argv[8..], ["ssh-ed25519 AAAAnode2 root@node2", "root@node2"]);
@@ -385,6 +385,6 @@ mod tests {
         let mut pair = pair;
         pair[1][0] = Output { code: 3, ..Output::default() };
         let seen = ProbeOutputs { outputs: [&pair[0], &pair[1]], ..ProbeOutputs::NOTHING };
-        assert_eq!(trust().judge(At::First, &seen), State::Unknown("root of node2 has no key yet".to_owned()));
+        assert_eq!(trust().evaluate(At::First, &seen), State::Unknown("root of node2 has no key yet".to_owned()));
     }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::words;
 use super::probe::first_ok;
-use super::{Act, Order, ProbeOutputs, Settle, State};
+use super::{Act, ProbeOutputs, Settle, State, WriteCommand};
 use crate::node::{At, Cmd};
 use crate::plan::unique;
 
@@ -59,7 +59,7 @@ impl Act for StaleProbes {
         vec![Cmd::read(["cibadmin", "-Q", "-o", "status"]), Cmd::read(["ls", &self.agents])]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let stale: Vec<String> =
             self.stale(seen).iter().map(|(at, id)| format!("{id} on {}", self.nodes[*at])).collect();
         if stale.is_empty() {
@@ -68,9 +68,12 @@ impl Act for StaleProbes {
         State::drift(format!("clear the probe result \"not installed\" of {}", stale.join(", ")))
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let refresh = |(at, id): (At, &String)| {
-            Order::new(at, Cmd::write(["crm_resource", "--refresh", "--resource", id, "--node", &self.nodes[at]]))
+            WriteCommand::new(
+                at,
+                Cmd::write(["crm_resource", "--refresh", "--resource", id, "--node", &self.nodes[at]]),
+            )
         };
         Ok(self.stale(seen).into_iter().map(refresh).collect())
     }
@@ -84,7 +87,7 @@ impl Act for StaleProbes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::action::says;
+    use crate::plan::action::output_of;
 
     #[test]
     fn a_probe_is_repeated_once_its_agent_is_there() {
@@ -96,9 +99,9 @@ mod tests {
             );
             let nodes = ["a", "b"].map(str::to_owned);
             let action = StaleProbes { nodes, resources: vec!["web".to_owned()], agents: String::new() };
-            let outputs = [says(status), says(agents)];
+            let outputs = [output_of(status), output_of(agents)];
             let orders =
-                action.orders(At::First, &ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING });
+                action.writes(At::First, &ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING });
             orders.expect("orders").iter().map(|order| order.cmd.shown()).collect::<Vec<_>>()
         };
         assert_eq!(commands(5, "vm\n"), ["crm_resource --refresh --resource web --node b"]);

@@ -4,14 +4,14 @@
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
-use super::drbd_metadata::assumed;
+use super::drbd_metadata::assumed_probe;
 use super::given::number;
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
-use crate::pair::device::{self, Device, Evidence, Holds, Target};
-use crate::pair::lvm::{self, Claim, GROUP, Lvm, POOL, Volume};
+use crate::pair::device::{self, Device, DeviceContent, Evidence, Target};
+use crate::pair::lvm::{self, GROUP, Lvm, POOL, PoolDeviceState, Volume};
 use crate::pair::refusal::RefusalKind;
-use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, says};
+use crate::plan::action::{Act, ByHand, ProbeOutputs, State, WriteCommand, output_of};
 
 /// LVM's volume group on a node's device, with its pool.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -58,11 +58,11 @@ impl ThinPool {
         let name = device.name();
         let lvm = Lvm::parse(lvm);
         match lvm.claim(device, &self.cluster) {
-            Claim::Ours if lvm.pool().is_some_and(Volume::zeroes) => return Ok(Todo::Nothing),
-            Claim::Ours => return Ok(Todo::Zero),
-            Claim::HalfMade => return Ok(Todo::Make),
-            Claim::Refused(kind, what, next) => return refuse(kind, what, next),
-            Claim::Free => {}
+            PoolDeviceState::Ours if lvm.pool().is_some_and(Volume::zeroes) => return Ok(Todo::Nothing),
+            PoolDeviceState::Ours => return Ok(Todo::Zero),
+            PoolDeviceState::Interrupted => return Ok(Todo::Make),
+            PoolDeviceState::Refused(kind, what, next) => return refuse(kind, what, next),
+            PoolDeviceState::Free => {}
         }
         if let Some((what, next)) = device.unusable() {
             return refuse(RefusalKind::Preflight, what, next);
@@ -75,12 +75,12 @@ impl ThinPool {
             cluster: self.cluster.clone(),
             peer: None,
         };
-        let todo = match device.holds(self.erase.trim(), &evidence) {
+        let todo = match device.classify(self.erase.trim(), &evidence) {
             // An earlier run has ended before LVM wrote anything.
-            Holds::Nothing | Holds::HalfMade { complete: false } => Todo::Make,
-            Holds::Erasable(what) => Todo::Erase(what),
-            Holds::Foreign { what, next } => return refuse(RefusalKind::Consent, what, next),
-            Holds::Ours | Holds::Known(_) | Holds::HalfMade { .. } => {
+            DeviceContent::Empty | DeviceContent::Interrupted { complete: false } => Todo::Make,
+            DeviceContent::Erasable(what) => Todo::Erase(what),
+            DeviceContent::Foreign { what, next } => return refuse(RefusalKind::Consent, what, next),
+            DeviceContent::Ours | DeviceContent::Unrecorded(_) | DeviceContent::Interrupted { .. } => {
                 return refuse(
                     RefusalKind::Consent,
                     format!(
@@ -101,10 +101,10 @@ impl Act for ThinPool {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![device::probe(&self.target()), lvm::look(&self.device)]
+        vec![device::probe(&self.target()), lvm::query(&self.device)]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let [probe, _lvm] = seen.of(at);
         let device = device::parse(&probe.text());
         let (name, size) = (device.name(), device::bytes(device.size));
@@ -124,30 +124,30 @@ impl Act for ThinPool {
     }
 
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        let told = assumed(at, &self.target(), self.erase.trim());
-        let outputs = At::BOTH.map(|_| vec![says(told.text.as_str()), says("installed=yes")]);
+        let told = assumed_probe(at, &self.target(), self.erase.trim());
+        let outputs = At::BOTH.map(|_| vec![output_of(told.text.as_str()), output_of("installed=yes")]);
         ByHand::when(self, at, outputs, vec![told])
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some(format!(
             "The volume group {GROUP} on {} stays, with the disks of the VMs: an install with the same answers finds them again. To remove it, run `vgremove {GROUP}` on each node.",
             self.device
         ))
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [probe, _lvm] = seen.of(at);
         let device = device::parse(&probe.text());
         let script = match self.todo(at, &device, seen) {
             Err(state) => bail!("must not be done: {state:?}"),
             Ok(Todo::Nothing) => return Ok(Vec::new()),
-            Ok(Todo::Zero) => return Ok(vec![Order::new(at, Cmd::write_sh(ZERO, [format!("{GROUP}/{POOL}")]))]),
+            Ok(Todo::Zero) => return Ok(vec![WriteCommand::new(at, Cmd::write_sh(ZERO, [format!("{GROUP}/{POOL}")]))]),
             Ok(Todo::Make) => MAKE.concat(),
             Ok(Todo::Erase(_)) => MAKE.join(device::ERASE),
         };
         let more = ["", self.erase.trim(), GROUP, &lvm::tag(&self.cluster)];
-        Ok(vec![Order::new(at, device::guarded(&self.target(), &device.raw, &script, &more))])
+        Ok(vec![WriteCommand::new(at, device::guarded(&self.target(), &device.raw, &script, &more))])
     }
 }
 
@@ -166,11 +166,11 @@ mod tests {
             resource: "r0".into(),
             minor: 0,
         };
-        let outputs = [says(device), says(lvm)];
+        let outputs = [output_of(device), output_of(lvm)];
         let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
-        let orders = pool.orders(At::First, &seen);
+        let orders = pool.writes(At::First, &seen);
         let text = orders.iter().flatten().map(|order| order.cmd.argv.join("\n")).collect();
-        (pool.judge(At::First, &seen), text)
+        (pool.evaluate(At::First, &seen), text)
     }
 
     #[test]

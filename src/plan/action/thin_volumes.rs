@@ -7,7 +7,7 @@ use super::given::words;
 use crate::node::{At, Cmd};
 use crate::pair::device::bytes;
 use crate::pair::lvm::{self, GROUP, Lvm, POOL};
-use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, says};
+use crate::plan::action::{Act, ByHand, ProbeOutputs, State, WriteCommand, output_of};
 
 /// A pair-wide action, because the two sides of a mirror must have the same size.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -25,7 +25,7 @@ pub struct ThinVolumes {
 
 /// A volume that has to be created on a node, or that has to get its metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Missing {
+struct MissingVolume {
     at: At,
     name: String,
     bytes: u64,
@@ -68,7 +68,7 @@ impl ThinVolumes {
         self.volumes.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].parse::<u64>().unwrap_or(0) << 20)).collect()
     }
 
-    fn missing(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<Missing>, State> {
+    fn missing(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<MissingVolume>, State> {
         let found = At::BOTH.map(|at| Lvm::parse(seen.only(at)));
         for at in At::BOTH {
             if found[at].pool().is_none() {
@@ -94,7 +94,7 @@ impl ThinVolumes {
             let without = At::BOTH.into_iter().filter(|at| there[*at].is_none());
             // If one side already exists, the other gets its data from there.
             let filled = there == [None, None] && self.filled.contains(&name);
-            missing.extend(without.map(|at| Missing { at, name: name.clone(), bytes, filled }));
+            missing.extend(without.map(|at| MissingVolume { at, name: name.clone(), bytes, filled }));
         }
         for at in At::BOTH {
             let lvm = &found[at];
@@ -131,10 +131,10 @@ impl Act for ThinVolumes {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![lvm::look("")]
+        vec![lvm::query("")]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         if self.wanted().is_empty() {
             return State::Satisfied;
         }
@@ -142,7 +142,7 @@ impl Act for ThinVolumes {
             Err(state) => state,
             Ok(missing) if missing.is_empty() => State::Satisfied,
             Ok(missing) => {
-                let one = |missing: &Missing| {
+                let one = |missing: &MissingVolume| {
                     format!("{} ({}) on {}", missing.name, bytes(missing.bytes), self.nodes[missing.at])
                 };
                 State::drift(format!("create the disks {}", missing.iter().map(one).collect::<Vec<_>>().join(", ")))
@@ -160,17 +160,18 @@ impl Act for ThinVolumes {
 
     fn by_hand(&self, at: At) -> Result<ByHand> {
         let pool = format!("installed=yes\nvolume={POOL}|{}|twi-aotz--||0|0", u64::MAX / 2);
-        ByHand::when(self, at, [vec![says(pool.as_str())], vec![says(pool)]], Vec::new())
+        ByHand::when(self, at, [vec![output_of(pool.as_str())], vec![output_of(pool)]], Vec::new())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let missing = self.missing(seen).map_err(|state| anyhow!("not to be done: {state:?}"))?;
         let of = |at: At| {
-            let own: Vec<&Missing> = missing.iter().filter(|missing| missing.at == at).collect();
-            let tag = |missing: &Missing| if missing.filled { lvm::EMPTY } else { "" }.to_owned();
+            let own: Vec<&MissingVolume> = missing.iter().filter(|missing| missing.at == at).collect();
+            let tag = |missing: &MissingVolume| if missing.filled { lvm::EMPTY } else { "" }.to_owned();
             let words = own.iter().flat_map(|missing| [missing.name.clone(), missing.bytes.to_string(), tag(missing)]);
             let first = [GROUP, POOL, lvm::NEW].map(str::to_owned).into_iter();
-            (!own.is_empty()).then(|| Order::new(at, Cmd::write_sh(MAKE, first.chain(words).collect::<Vec<_>>())))
+            (!own.is_empty())
+                .then(|| WriteCommand::new(at, Cmd::write_sh(MAKE, first.chain(words).collect::<Vec<_>>())))
         };
         Ok(At::BOTH.into_iter().filter_map(of).collect())
     }
@@ -189,11 +190,11 @@ mod tests {
             volumes: volumes.split_whitespace().map(str::to_owned).collect(),
             filled: vec!["vm-db".to_owned()],
         };
-        let [first, second] = texts.map(|text| [says(format!("{POOL_THERE}{text}"))]);
+        let [first, second] = texts.map(|text| [output_of(format!("{POOL_THERE}{text}"))]);
         let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
-        let orders = action.orders(At::First, &seen).unwrap_or_default();
-        let words = |order: Order| (order.at, order.cmd.argv[7..].join(" "));
-        (action.judge(At::First, &seen), orders.into_iter().map(words).collect())
+        let orders = action.writes(At::First, &seen).unwrap_or_default();
+        let words = |order: WriteCommand| (order.at, order.cmd.argv[7..].join(" "));
+        (action.evaluate(At::First, &seen), orders.into_iter().map(words).collect())
     }
 
     #[test]

@@ -4,18 +4,18 @@ use std::collections::BTreeSet;
 
 /// What is known about the pair.
 #[derive(Debug, Clone, Default)]
-pub struct Known {
+pub struct UndoFacts {
     /// Root's public key on each node, where it has one.
     pub public_keys: [Option<String>; 2],
     /// The cluster runs on the second node but not on the first: objects are removed from its CIB there.
     pub cluster_on_second: bool,
     /// Each action that a run with this state folder has started.
-    pub begun: BTreeSet<Begun>,
+    pub begun: BTreeSet<StartedAction>,
 }
 
 /// An action that a run has started.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Begun {
+pub struct StartedAction {
     /// The id of the action's step.
     pub step: String,
     /// The action's title.
@@ -26,11 +26,11 @@ pub struct Begun {
 
 /// The undo context of a single action on one node.
 #[derive(Debug, Clone, Copy)]
-pub struct Undoing<'a> {
+pub struct UndoContext<'a> {
     /// A run with this state folder started the action, so what the action sets up did not exist before.
     pub begun: bool,
     /// The cluster itself is not undone, so the objects created in it have to be removed one by one.
     pub cluster_stays: bool,
     /// What is known about the pair as a whole.
-    pub known: &'a Known,
+    pub known: &'a UndoFacts,
 }

@@ -45,14 +45,14 @@ pub struct Verify {
 }
 
 /// Something that is not as it should be.
-struct Missing {
+struct Problem {
     what: String,
     /// Waiting does not help: for example, a disk is gone, DRBD has given up the connection, or a VM runs twice.
     for_good: bool,
 }
 
-impl Missing {
-    fn yet(what: String) -> Self {
+impl Problem {
+    fn transient(what: String) -> Self {
         Self { what, for_good: false }
     }
 }
@@ -76,47 +76,47 @@ impl Verify {
     }
 
     /// Checks each VM's own mirror: it must be healthy, and writable on one node at most.
-    fn own_mirrors(&self, name: &str, outputs: &Outputs) -> Vec<Missing> {
+    fn own_mirrors(&self, name: &str, outputs: &Outputs) -> Vec<Problem> {
         let proc = drbd::proc(&outputs["drbd"].text());
         let check = |pair: &[String]| {
             let vm = &pair[0];
             let Some(device) = pair[1].parse().ok().and_then(|minor| proc.minor(minor)) else {
-                return Some(Missing::yet(format!("the mirror of {vm} is not up on {name}")));
+                return Some(Problem::transient(format!("the mirror of {vm} is not up on {name}")));
             };
             if let Some(state) = health::degraded(device) {
                 let what = format!("the mirror of {vm} is {state} on {name}");
-                return Some(Missing { what, for_good: device.needs_repair() });
+                return Some(Problem { what, for_good: device.needs_repair() });
             }
-            is_primary_on_both(device).then(|| Missing::yet(format!("both nodes may write to the disk of {vm}")))
+            is_primary_on_both(device).then(|| Problem::transient(format!("both nodes may write to the disk of {vm}")))
         };
         self.mirrors.chunks_exact(2).filter_map(check).collect()
     }
 
-    fn storage(&self, name: &str, outputs: &Outputs) -> Vec<Missing> {
+    fn storage(&self, name: &str, outputs: &Outputs) -> Vec<Problem> {
         if self.mount.is_empty() {
             return self.own_mirrors(name, outputs);
         }
         let mut missing = Vec::new();
         match drbd::proc(&outputs["drbd"].text()).minor(self.minor) {
-            None => missing.push(Missing::yet(format!("DRBD's device {} is not up on {name}", self.minor))),
-            Some(device) if device.whole() && is_primary_on_both(device) => {}
+            None => missing.push(Problem::transient(format!("DRBD's device {} is not up on {name}", self.minor))),
+            Some(device) if device.is_in_sync() && is_primary_on_both(device) => {}
             Some(device @ Device { connection, role, peer_role, disk, peer_disk, .. }) => {
                 let connected = format!("{role}/{peer_role} and {disk}/{peer_disk}");
                 let state = if device.connected() { connected } else { connection.to_string() };
-                missing.push(Missing { what: format!("DRBD is {state} on {name}"), for_good: device.needs_repair() });
+                missing.push(Problem { what: format!("DRBD is {state} on {name}"), for_good: device.needs_repair() });
             }
         }
         if !Mount::find(&outputs["mounts"].text(), &self.mount).is_some_and(|mount| mount.usable()) {
-            missing.push(Missing::yet(format!("{} is not mounted read-write on {name}", self.mount)));
+            missing.push(Problem::transient(format!("{} is not mounted read-write on {name}", self.mount)));
         }
         missing
     }
 
-    fn vms(&self, view: &ClusterView, outputs: &[Outputs; 2]) -> Vec<Missing> {
+    fn vms(&self, view: &ClusterView, outputs: &[Outputs; 2]) -> Vec<Problem> {
         let mut missing = Vec::new();
         for vm in &self.vms {
             let Some(resource) = view.resources.iter().find(|resource| resource.id == *vm) else {
-                missing.push(Missing::yet(format!("{vm} is not in the CIB")));
+                missing.push(Problem::transient(format!("{vm} is not in the CIB")));
                 continue;
             };
             let here: Vec<&str> = At::BOTH
@@ -125,19 +125,19 @@ impl Verify {
                 .map(|at| self.nodes[at].as_str())
                 .collect();
             match here.as_slice() {
-                _ if resource.is_to_stop() && here.is_empty() => {}
+                _ if resource.is_target_stopped() && here.is_empty() => {}
                 [one] if resource.nodes.iter().map(String::as_str).eq([*one]) => {}
-                [one] => missing.push(Missing::yet(format!(
+                [one] => missing.push(Problem::transient(format!(
                     "{vm} runs on {one}, but the cluster reports it as {} on {}",
                     resource.role.to_lowercase(),
                     if resource.nodes.is_empty() { "no node".to_owned() } else { resource.nodes.join(" and ") }
                 ))),
-                [] => missing.push(Missing::yet(format!("{vm} is not running"))),
+                [] => missing.push(Problem::transient(format!("{vm} is not running"))),
                 // During a live migration both hypervisors list the VM.
-                _ if resource.pending.is_some() => missing.push(Missing::yet(format!("{vm} is moving"))),
+                _ if resource.pending.is_some() => missing.push(Problem::transient(format!("{vm} is moving"))),
                 several => {
                     let what = format!("{vm} RUNS TWICE, on {}", several.join(" and "));
-                    missing.push(Missing { what, for_good: true });
+                    missing.push(Problem { what, for_good: true });
                 }
             }
         }
@@ -163,25 +163,25 @@ impl Act for Verify {
         self.probes().into_iter().map(|(_, read)| read).collect()
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let outputs = At::BOTH.map(|at| seen.named(at, &self.probes()));
         let views = match views(outputs.each_ref().map(|node| &node["cluster"])) {
             Ok(views) => views,
             Err(state) => return state,
         };
-        let mut missing: Vec<Missing> =
+        let mut missing: Vec<Problem> =
             At::BOTH.into_iter().flat_map(|at| self.storage(&self.nodes[at], &outputs[at])).collect();
         let view = &views[0];
         let members = views.iter().flat_map(|view| view.missing_membership(&self.nodes));
         let resources = view.missing_resources(&[]).into_iter().chain(fencing_device::missing(view, &[]));
-        missing.extend(members.chain(resources).map(Missing::yet));
+        missing.extend(members.chain(resources).map(Problem::transient));
         missing.extend(self.vms(view, &outputs));
         let given_up = missing.iter().any(|missing| missing.for_good);
         let mut missing = unique(missing.into_iter().map(|missing| missing.what));
         if missing.is_empty() {
             return State::Satisfied;
         }
-        let hopeless = view.hopeless(&[], &["o2cb".to_owned()]);
+        let hopeless = view.permanent_problems(&[], &["o2cb".to_owned()]);
         if given_up || !hopeless.is_empty() {
             missing.extend(hopeless);
             return State::failed(
@@ -226,7 +226,7 @@ mod tests {
         let out = |text: &str| Output { code: 0, stdout: text.into(), stderr: Vec::new() };
         let node = |guests: &str| [out(RUNNING), out(drbd), out(mounts), out(guests)];
         let (first, second) = (node(guests[0]), node(guests[1]));
-        verify.judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
+        verify.evaluate(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -10,13 +10,13 @@ use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
 use super::command::Command;
-use super::file::before::put_back_shared;
-use super::file::whole::{self, Whole};
+use super::file::before::restore_shared_original;
+use super::file::whole::{self, WantedFile};
 use super::file::with_diff;
 use super::given::flag;
-use super::shared_file::{self, STAYS, from_when, mounted, not_mounted};
-use super::undoing::Undoing;
-use super::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
+use super::shared_file::{self, STAYS, mounted, not_mounted, with_effective_time};
+use super::undoing::UndoContext;
+use super::{Act, ByHand, NodeValue, ProbeOutputs, State, WriteCommand, output_of};
 use crate::change::Change;
 use crate::node::{At, Cmd, Output};
 use crate::pair::guest::listeners::{self, Scope};
@@ -43,7 +43,7 @@ pub struct VmConfig {
 }
 
 /// Mode and owner of a file, from the output of `stat`.
-fn rights(stat: &Output) -> Option<(u32, String)> {
+fn mode_and_owner(stat: &Output) -> Option<(u32, String)> {
     let line = stat.line();
     let mut words = line.split(' ');
     let mode = u32::from_str_radix(words.next()?, 8).ok().filter(|_| stat.ok())?;
@@ -55,10 +55,10 @@ fn rights(stat: &Output) -> Option<(u32, String)> {
 impl VmConfig {
     /// The wanted copy. A user who can't read the source must not be able to read the copy, and an existing copy with
     /// stricter permissions keeps them.
-    fn wanted<'a>(&'a self, seen: &ProbeOutputs<'a>) -> Whole<'a> {
+    fn wanted<'a>(&'a self, seen: &ProbeOutputs<'a>) -> WantedFile<'a> {
         let [_mount, stat, copy, source, source_stat] = seen.of(At::First);
-        let (mode, owner) = rights(source_stat).unwrap_or((0o600, "root:root".to_owned()));
-        let (mode, owner) = match rights(stat) {
+        let (mode, owner) = mode_and_owner(source_stat).unwrap_or((0o600, "root:root".to_owned()));
+        let (mode, owner) = match mode_and_owner(stat) {
             Some((there, owner)) => (mode & there, owner),
             None => (mode, owner),
         };
@@ -67,22 +67,22 @@ impl VmConfig {
         let (text, original) = (source.text(), source.stdout.as_slice());
         let closed = listeners::close(self.language, &text, Scope::OpenScreens, &address);
         let bytes = if closed == text { original.into() } else { closed.into_bytes().into() };
-        Whole { path: &self.path, bytes, mode: Some(mode), owner, secret, guard: &self.mount }
+        WantedFile { path: &self.path, bytes, mode: Some(mode), owner, secret, guard: &self.mount }
     }
 
     /// Evaluates the copy. The nodes may have different names for the owner, so only the first node's name is checked.
-    fn judge_copy(&self, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate_copy(&self, seen: &ProbeOutputs<'_>) -> State {
         let [_mount, stat, copies, _source, _source_stat] = seen.of_both();
         let (wanted, there) = (self.wanted(seen), copies[At::First]);
         let mut state = wanted.judge(stat[At::First], there);
         if state == State::Satisfied {
-            let any_owner = Whole { mode: None, ..wanted.clone() };
+            let any_owner = WantedFile { mode: None, ..wanted.clone() };
             state = any_owner.judge(stat[At::Second], copies[At::Second]);
         }
         if matches!(state, State::Drift(_)) && wanted.secret && there.stdout != *wanted.bytes {
             state = State::Drift(self.without_passwords(there, &wanted.bytes));
         }
-        from_when(state, &format!("from the next start of {} on", self.name))
+        with_effective_time(state, &format!("from the next start of {} on", self.name))
     }
 
     /// The change, shown without passwords.
@@ -117,7 +117,7 @@ impl Act for VmConfig {
         reads
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [mount, _stat, copies, source, _source_stat] = seen.of_both();
         let source = source[At::First];
         let mounted = not_mounted(mount, &self.mount);
@@ -137,21 +137,21 @@ impl Act for VmConfig {
         }
         // Check for anything that keeps the VM from migrating between the nodes.
         let complaint = Guest::read(self.language, &source.text())
-            .map_or_else(Some, |guest| guest.complaint(&self.name, &self.mount));
+            .map_or_else(Some, |guest| guest.problem(&self.name, &self.mount));
         if let Some(complaint) = complaint {
             return State::preflight(
                 format!("{}: {complaint}", self.source),
                 format!("fix {} and run the same command again", self.source),
             );
         }
-        mounted.unwrap_or_else(|| self.judge_copy(seen))
+        mounted.unwrap_or_else(|| self.evaluate_copy(seen))
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
-        vec![put_back_shared(&self.path, &self.mount)]
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
+        vec![restore_shared_original(&self.path, &self.mount)]
     }
 
-    fn left(&self) -> Option<String> {
+    fn left_after_undo(&self) -> Option<String> {
         Some(STAYS.to_owned())
     }
 
@@ -159,11 +159,11 @@ impl Act for VmConfig {
     /// may contain a password.
     fn by_hand(&self, at: At) -> Result<ByHand> {
         let (text, read) = (format!("what lies in {}", self.source), Cmd::read(["cat", "--", &self.source]));
-        let outputs = ["", "", "", &text, "600 root:root"].map(says).to_vec();
-        ByHand::when(self, at, [outputs, Vec::new()], vec![Told { text, at: At::First, read }])
+        let outputs = ["", "", "", &text, "600 root:root"].map(output_of).to_vec();
+        ByHand::when(self, at, [outputs, Vec::new()], vec![NodeValue { text, at: At::First, read }])
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [_mount, _stat, _copies, source, _source_stat] = seen.of(At::First);
         // Writes the content that was evaluated, even if the source has changed since.
         source.ok().then_some(()).with_context(|| format!("{} can't be read", self.source))?;
@@ -191,13 +191,13 @@ mod tests {
     }
 
     /// `there` (the copy) and `source` are each the output of `stat` and the file's text.
-    fn judge(there: [&str; 2], source: [&str; 2]) -> (State, Vec<Order>) {
+    fn judge(there: [&str; 2], source: [&str; 2]) -> (State, Vec<WriteCommand>) {
         let mounted = Output::default();
         let first = [mounted.clone(), out(there[0]), out(there[1]), out(source[1]), out(source[0])];
         // The other node has another name for the same user.
         let second = [mounted, out(&there[0].replace("alice", "bob")), out(there[1])];
         let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
-        (config().judge(At::First, &seen), config().orders(At::First, &seen).expect("orders"))
+        (config().evaluate(At::First, &seen), config().writes(At::First, &seen).expect("orders"))
     }
 
     const TEXT: &str = "name = 'vm02'\nvncpasswd = 'hush'\n";

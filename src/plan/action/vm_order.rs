@@ -11,8 +11,8 @@ use super::cib::ids;
 use super::command::{Command, script};
 use super::given::words;
 use super::probe::first_ok;
-use super::undoing::Undoing;
-use super::{Act, ByHand, Order, ProbeOutputs, Scope, State, says};
+use super::undoing::UndoContext;
+use super::{Act, ByHand, ProbeOutputs, Scope, State, WriteCommand, output_of};
 use crate::node::{At, Cmd};
 
 /// The id of a constraint is this prefix followed by a number.
@@ -75,7 +75,7 @@ impl Act for VmOrder {
         vec![Cmd::read(["cibadmin", "-Q", "-o", "configuration"])]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [cib] = seen.of_both();
         let Some((_, cib)) = first_ok(cib) else {
             return if self.orders.is_empty() {
@@ -99,25 +99,28 @@ impl Act for VmOrder {
     fn by_hand(&self, at: At) -> Result<ByHand> {
         let vms = self.orders.iter().flat_map(|order| order.split([',', '>']));
         let cib = format!("<c>{}</c>", vms.map(|vm| format!(r#"<primitive id="{vm}"/>"#)).collect::<String>());
-        ByHand::when(self, at, [vec![says(cib)], Vec::new()], Vec::new())
+        ByHand::when(self, at, [vec![output_of(cib)], Vec::new()], Vec::new())
     }
 
-    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let [cib] = seen.of_both();
         let (at, cib) = first_ok(cib).context("the cluster does not answer")?;
         let (cib, mut orders) = (cib.text(), Vec::new());
         if !live(&cib).is_empty() {
-            orders.push(Order::new(at, Cmd::write(["cibadmin", "--delete-all", "--force", "--xpath", &all_of_ours()])));
+            orders.push(WriteCommand::new(
+                at,
+                Cmd::write(["cibadmin", "--delete-all", "--force", "--xpath", &all_of_ours()]),
+            ));
         }
         let constraints: String = (1..).zip(&self.wanted(&cib)).map(constraint).collect();
         if !constraints.is_empty() {
             let load = Cmd::write(["cibadmin", "-M", "-c", "-o", "constraints", "--xml-pipe"]);
-            orders.push(Order::new(at, load.stdin(format!("<constraints>{constraints}</constraints>"))));
+            orders.push(WriteCommand::new(at, load.stdin(format!("<constraints>{constraints}</constraints>"))));
         }
         Ok(orders)
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         if self.orders.is_empty() {
             return Vec::new();
         }

@@ -127,7 +127,7 @@ impl Act for Wait {
         vec![Cmd::read(CRM_MON)]
     }
 
-    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [crm_mon] = seen.of_both();
         let views = match views(crm_mon) {
             Ok(views) => views,
@@ -139,7 +139,7 @@ impl Act for Wait {
             return State::Satisfied;
         }
         if self.goal == Goal::Resources {
-            let hopeless = views[0].hopeless(&self.resources, &self.heals);
+            let hopeless = views[0].permanent_problems(&self.resources, &self.heals);
             if !hopeless.is_empty() {
                 return State::failed(hopeless.join("; "), "check /var/log/pacemaker/pacemaker.log on that node");
             }
@@ -148,7 +148,7 @@ impl Act for Wait {
     }
 
     /// Avoids repeated full checks, which would take a third of the time of nodes that are busy starting guests.
-    fn sign(&self) -> Option<(At, Cmd)> {
+    fn readiness_probe(&self) -> Option<(At, Cmd)> {
         (self.goal == Goal::Resources).then(|| (At::First, Cmd::read(["crm_resource", "--wait", "--timeout=10s"])))
     }
 
@@ -185,7 +185,7 @@ mod tests {
             [Output { code, stdout: text.into(), stderr: Vec::new() }]
         };
         let (first, second) = (out(first), out(second));
-        wait.judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
+        wait.evaluate(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::command::{Command, script};
 use super::given::number;
-use super::undoing::Undoing;
-use super::{Act, Order, ProbeOutputs, Settle, State};
+use super::undoing::UndoContext;
+use super::{Act, ProbeOutputs, Settle, State, WriteCommand};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 
@@ -57,7 +57,7 @@ impl Act for WatchdogReset {
         vec![Self::read(&self.device)]
     }
 
-    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let text = seen.only(at).text();
         let says = |word: &str| text.lines().any(|line| line == word);
         let has_failed = |line: &str| line.starts_with(&format!("{} ", self.device)) && line.ends_with(" failed");
@@ -83,11 +83,11 @@ impl Act for WatchdogReset {
         }
     }
 
-    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn writes(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         let begin =
             Cmd::write_sh(&call("begin"), [self.device.clone(), self.seconds.to_string()]).stdin(call("test_reset"));
         let is_running = seen.only(at).text().lines().any(|line| line == "running");
-        Ok((!is_running).then(|| Order::new(at, begin)).into_iter().collect())
+        Ok((!is_running).then(|| WriteCommand::new(at, begin)).into_iter().collect())
     }
 
     fn settle(&self) -> Option<Settle> {
@@ -95,7 +95,7 @@ impl Act for WatchdogReset {
         Some(Settle { reboots: true, ..Settle::within(1800, "the watchdog to reset the node", shell) })
     }
 
-    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+    fn undo(&self, _at: At, _undoing: &UndoContext<'_>) -> Vec<Command> {
         const RECORD: &str = "/var/lib/hapair/watchdog-test";
         vec![script("disable SBD", r#"systemctl disable sbd && rm "$1""#, r#"[ ! -e "$1" ]"#, [RECORD])]
     }
@@ -105,12 +105,12 @@ impl Act for WatchdogReset {
 mod tests {
     use super::*;
     use crate::pair::refusal::RefusalKind;
-    use crate::plan::action::says;
+    use crate::plan::action::output_of;
 
     fn judge(output: &str, drained: bool) -> State {
-        let outputs = [says(output)];
+        let outputs = [output_of(output)];
         let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
-        WatchdogReset { device: "/dev/watchdog".to_owned(), seconds: 15, drained }.judge(At::First, &seen)
+        WatchdogReset { device: "/dev/watchdog".to_owned(), seconds: 15, drained }.evaluate(At::First, &seen)
     }
 
     #[test]

@@ -54,7 +54,7 @@ pub fn packages(method: &FencingMethod, platform: &Platform) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::preflight::samples::platform;
+    use crate::diagnosis::preflight::samples::platform;
 
     #[test]
     fn an_agent_gets_the_programs_it_calls() {

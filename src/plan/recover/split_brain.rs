@@ -1,6 +1,6 @@
 //! Ends a split brain by overwriting one node's copy with the other's.
 
-use super::{StepBuilder, by_script, in_standby, users};
+use super::{StepBuilder, dependent_resources, in_standby, is_started_by_script};
 use crate::answers::Answers;
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
@@ -60,7 +60,7 @@ impl Recovery<'_> {
     /// Ends every use of the losing copy.
     fn release_loser(&self, step: &mut StepBuilder) {
         let (resource, loser) = (self.mirror.resource.as_str(), self.keep.peer());
-        let (lost, admin) = (self.name(loser), self.admin());
+        let (lost, admin) = (self.name(loser), self.admin_node());
         // Disconnect first: once the roles change, DRBD's own policies might resolve the split brain the other way.
         for at in At::BOTH {
             step.add(at, format!("disconnect {resource} on {}", self.name(at)), "isolate", &[resource]);
@@ -73,7 +73,7 @@ impl Recovery<'_> {
             }
             step.add(admin, format!("keep {vm} off {lost}"), "ban", &[ban_id(vm).as_str(), vm, lost, "Started"]);
         }
-        let owner = if by_script(self.answers) {
+        let owner = if is_started_by_script(self.answers) {
             self.answers.storage.mount.as_str()
         } else if self.mirror.shared {
             let clone = self.mirror.promoter();
@@ -108,28 +108,34 @@ impl Recovery<'_> {
     /// The VMs run on the winning copy during the resync, and may use the other node only after the resync.
     fn resume_service(&self, step: &mut StepBuilder) {
         let Self { answers, mirror, keep, .. } = *self;
-        let (kept, lost, admin) = (self.name(keep), self.name(keep.peer()), self.admin());
+        let (kept, lost, admin) = (self.name(keep), self.name(keep.peer()), self.admin_node());
         let mount = |step: &mut StepBuilder, at| {
-            if by_script(answers) {
+            if is_started_by_script(answers) {
                 let folder = &answers.storage.mount;
                 step.add(at, format!("mount {folder} on {}", self.name(at)), "mount_shared", &[folder]);
             }
         };
-        let users = users(answers, mirror);
+        let users = dependent_resources(answers, mirror);
         mount(step, keep);
         let stops: Vec<_> = mirror.vms.iter().map(|vm| stop_id(vm)).chain([mirror.handler_ban()]).collect();
         step.add(admin, format!("allow the use of {kept}'s copy"), "lift", &stops);
-        if self.takes_vms(keep) {
+        if self.can_run_vms(keep) {
             step.start(admin, &users);
         }
-        step.add_within(RESYNC_LIMIT, keep, format!("copy {kept}'s data to {lost}"), "resync", &[&mirror.resource]);
+        step.add_with_timeout(
+            RESYNC_LIMIT,
+            keep,
+            format!("copy {kept}'s data to {lost}"),
+            "resync",
+            &[&mirror.resource],
+        );
         mount(step, keep.peer());
         let clone = mirror.shared.then(|| mirror.promoter());
         let bans: Vec<_> = mirror.vms.iter().chain(&clone).map(|id| ban_id(id)).chain([mirror.handler_ban()]).collect();
         step.add(admin, format!("allow the use of {lost}'s copy"), "lift", &bans);
-        if self.takes_vms(keep.peer()) {
+        if self.can_run_vms(keep.peer()) {
             step.start(admin, &users);
-            if mirror.shared && !by_script(answers) {
+            if mirror.shared && !is_started_by_script(answers) {
                 let title = format!("let the cluster mount the file system on {lost}");
                 step.add(admin, title, "await_host", &[format!("fs-{}", mirror.resource).as_str(), lost]);
             }
@@ -148,12 +154,12 @@ impl Recovery<'_> {
         self.view.and_then(|view| view.node(self.name(at))).is_some_and(|node| node.online)
     }
 
-    fn takes_vms(&self, at: At) -> bool {
+    fn can_run_vms(&self, at: At) -> bool {
         self.online(at) && !in_standby(self.view, self.name(at))
     }
 
     /// The node on which the cluster's tools are run.
-    fn admin(&self) -> At {
+    fn admin_node(&self) -> At {
         if !self.online(self.keep) && self.online(self.keep.peer()) { self.keep.peer() } else { self.keep }
     }
 }

@@ -78,7 +78,7 @@ const WHEN_KEYS: &[(&str, &[&str])] = &[
 ];
 
 /// Whether all conditions of `when` are met.
-pub fn holds(when: &When, choices: &Choices) -> bool {
+pub fn is_met(when: &When, choices: &Choices) -> bool {
     when.iter().all(|(key, any)| choices.get(key).is_some_and(|value| any.0.contains(value)))
 }
 
@@ -116,8 +116,8 @@ mod tests {
         let choices = |start: &str, fencing: &str| {
             Choices::from([("start".to_owned(), start.to_owned()), ("fencing".to_owned(), fencing.to_owned())])
         };
-        assert!(holds(&when, &choices("cluster", "ipmi")));
-        assert!(!holds(&when, &choices("script", "ipmi")));
-        assert!(!holds(&when, &choices("cluster", "sbd")));
+        assert!(is_met(&when, &choices("cluster", "ipmi")));
+        assert!(!is_met(&when, &choices("script", "ipmi")));
+        assert!(!is_met(&when, &choices("cluster", "sbd")));
     }
 }

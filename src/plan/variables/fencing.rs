@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::answers::fencing::limits;
+use crate::answers::fencing::timeout_parameters;
 use crate::answers::{Answers, Bmc, FencingMethod};
 use crate::node::At;
 use crate::pair::fencing::{identity, object, redfish, sbd};
@@ -18,8 +18,8 @@ pub(super) fn variables(answers: &Answers) -> Value {
     variables["skip_proof"] = json!(fencing.skip_proof);
     variables["replace"] = json!(fencing.replace);
     variables["self_reset"] = json!(fencing.method.watchdog().unwrap_or_default());
-    variables["delayed"] = json!(object::delayed(&fencing.method, nodes[0]).unwrap_or_default());
-    variables["second_device"] = json!(object::delayed(&fencing.method, nodes[1]).unwrap_or_default());
+    variables["delayed"] = json!(object::delayed_device_id(&fencing.method, nodes[0]).unwrap_or_default());
+    variables["second_device"] = json!(object::delayed_device_id(&fencing.method, nodes[1]).unwrap_or_default());
     variables["first"] = first_level(answers);
     let all = At::BOTH.map(|at| bmcs(&fencing.method, at));
     let addresses = all.iter().filter_map(Value::as_array).flatten().filter_map(|bmc| bmc["address"].as_str());
@@ -33,7 +33,7 @@ pub(super) fn variables(answers: &Answers) -> Value {
 
 /// The devices whose duration the fencing test measures, and the timeout in seconds that `templates/cib` gives them.
 fn first_level(answers: &Answers) -> Value {
-    let (method, levels) = (&answers.fencing.method, answers.fencing.method.single());
+    let (method, levels) = (&answers.fencing.method, answers.fencing.method.individual_methods());
     let is_followed = levels.get(1).is_some_and(|next| !matches!(next, FencingMethod::Manual));
     let usual = match levels.first() {
         Some(first) if method.watchdog().is_some() => first.seconds_before_watchdog(),
@@ -46,7 +46,7 @@ fn first_level(answers: &Answers) -> Value {
     };
     let level = if matches!(method, FencingMethod::Levels { .. }) { "1-" } else { "" };
     let devices = At::BOTH.into_iter().filter(is_timed).map(|at| format!("fence-{level}{} ", answers.names()[at]));
-    json!({"devices": devices.collect::<String>(), "usual": usual * answers.pace(), "followed": is_followed})
+    json!({"devices": devices.collect::<String>(), "usual": usual * answers.timeout_factor(), "followed": is_followed})
 }
 
 /// The BMCs that power a node off. Each has the part of its device id that follows `fence-`
@@ -87,7 +87,7 @@ fn method_variables(method: &FencingMethod) -> Value {
                 .map(|parameters| {
                     let one = |name: &str, value: &str| json!({"name": name, "value": value});
                     let given = |limit: &str| parameters.iter().any(|(name, _)| name == limit);
-                    let limits = limits(name).iter().filter(|(limit, _)| !given(limit));
+                    let limits = timeout_parameters(name).iter().filter(|(limit, _)| !given(limit));
                     json!({
                         "parameters": parameters.iter().map(|(name, value)| one(name, value.reveal())).collect::<Vec<_>>(),
                         "limits": limits.map(|(name, value)| one(name, value)).collect::<Vec<_>>(),

@@ -3,14 +3,14 @@
 use serde_json::Value;
 
 use super::vm::vm_macs;
-use super::{Source, language};
+use super::{VariableSource, language};
 use crate::answers::{Firmware, HypervisorKind, Layout, Os, Vm, VmSource};
-use crate::pair::guest::taken::{self, Described, Place, adapt};
+use crate::pair::guest::imported::{self, GuestDescription, GuestResources, adapt};
 
-impl Source<'_> {
+impl VariableSource<'_> {
     /// The settings read from an imported guest's definition; the defaults for any other guest.
-    pub(super) fn described(&self, vm: &Vm) -> Described {
-        vm.definition().and_then(|own| taken::read(language(self.answers), &own.text).ok()).unwrap_or_default()
+    pub(super) fn described(&self, vm: &Vm) -> GuestDescription {
+        vm.definition().and_then(|own| imported::read(language(self.answers), &own.text).ok()).unwrap_or_default()
     }
 
     /// Whether new UEFI variables of this VM have Microsoft's keys, which turns Secure Boot on.
@@ -36,7 +36,7 @@ impl Source<'_> {
 
     /// The definition of an imported guest, adapted to the pair's disks and network; empty if the VM has no definition
     /// of its own.
-    pub(super) fn own_text(&self, vm: &Vm, variables: &Value) -> String {
+    pub(super) fn adapted_definition(&self, vm: &Vm, variables: &Value) -> String {
         let (Some(definition), VmSource::Made { memory_mib, vcpus, .. }) = (vm.definition(), &vm.source) else {
             return String::new();
         };
@@ -51,7 +51,7 @@ impl Source<'_> {
         let interfaces: Vec<(&str, &str)> = cards.zip(macs.iter().map(String::as_str)).collect();
         let store = variables["uefi_variables"].as_str().filter(|store| !store.is_empty());
         let template = variables["uefi_template"].as_str().unwrap_or_default();
-        let place = Place {
+        let place = GuestResources {
             name: &vm.name,
             memory_mib: *memory_mib,
             vcpus: *vcpus,

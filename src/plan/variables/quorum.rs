@@ -8,9 +8,11 @@ use crate::pair::quorum::{Fencing, RESUME_SECONDS, Settings};
 
 /// `handler` is the path of DRBD's fence handler.
 pub(super) fn variables(answers: &Answers, at: At, handler: &str) -> Value {
-    let (method, names, pace) = (&answers.fencing.method, answers.names(), answers.pace());
-    let first =
-        method.single().first().filter(|it| matches!(it, FencingMethod::Ipmi { .. } | FencingMethod::Agent { .. }));
+    let (method, names, pace) = (&answers.fencing.method, answers.names(), answers.timeout_factor());
+    let first = method
+        .individual_methods()
+        .first()
+        .filter(|it| matches!(it, FencingMethod::Ipmi { .. } | FencingMethod::Agent { .. }));
     let level = if matches!(method, FencingMethod::Levels { .. }) { "1-" } else { "" };
     let fencing = Fencing {
         has_watchdog: method.watchdog().is_some(),

@@ -6,8 +6,8 @@ use sha2::{Digest, Sha256};
 use crate::answers::{
     Answers, Disk, DiskBus, Firmware, HypervisorKind, Image, Machine, NicModel, Origin, Vm, VmSource,
 };
-use crate::pair::drbd::VOLUMES;
-use crate::pair::image::Reading;
+use crate::pair::drbd::VOLUME_MINOR_STEP;
+use crate::pair::image::ReadOptions;
 use crate::pair::vm_id::VmId;
 
 /// Folder on the shared mount that holds a VM's disk and configuration.
@@ -25,11 +25,11 @@ pub fn vm_disk(answers: &Answers, vm: &str, number: usize) -> String {
 /// id.
 pub(crate) fn vm_macs(answers: &Answers, vm: &Vm, id: &VmId) -> Vec<String> {
     let cards = vm.interfaces().iter().enumerate();
-    cards.map(|(number, card)| card.mac.clone().unwrap_or_else(|| card_mac(answers, vm, id, number))).collect()
+    cards.map(|(number, card)| card.mac.clone().unwrap_or_else(|| interface_mac(answers, vm, id, number))).collect()
 }
 
 /// The derived MAC address of the network interface with the index `place`.
-pub(crate) fn card_mac(answers: &Answers, vm: &Vm, id: &VmId, place: usize) -> String {
+pub(crate) fn interface_mac(answers: &Answers, vm: &Vm, id: &VmId, place: usize) -> String {
     // The first interface is derived from the name alone, so that existing VMs keep their address.
     mac(id.seed(&answers.cluster), &if place == 0 { vm.name.clone() } else { format!("{}/{place}", vm.name) })
 }
@@ -48,9 +48,10 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm, id: &VmId) -> Value {
         vm.prefer.as_ref().and_then(|name| answers.nodes.iter().map(|node| &node.name).find(|node| *node != name));
     let mut volumes: Vec<Value> =
         vm.numbered_disks().map(|(number, disk)| volume(answers, vm, number as usize, disk)).collect();
-    let variables = if keeps_variables(answers, vm) { format!("{dir}/{}_VARS.fd", vm.name) } else { String::new() };
+    let variables =
+        if stores_uefi_variables(answers, vm) { format!("{dir}/{}_VARS.fd", vm.name) } else { String::new() };
     if !variables.is_empty() {
-        volumes.push(store(answers, vm, &variables));
+        volumes.push(uefi_volume(answers, vm, &variables));
     }
     if answers.mirrors_tpm(vm) {
         let mut state = volume(answers, vm, TPM_VOLUME as usize, &Disk::new(TPM_BYTES, Image::Blank));
@@ -86,7 +87,7 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm, id: &VmId) -> Value {
         "dir": dir,
         "config": format!("{dir}/{}.cfg", vm.name),
         "disk": vm_disk(answers, &vm.name, 0),
-        "mac": macs.first().cloned().unwrap_or_else(|| card_mac(answers, vm, id, 0)),
+        "mac": macs.first().cloned().unwrap_or_else(|| interface_mac(answers, vm, id, 0)),
         "volumes": volumes,
         "firmware": firmware,
         // Where the VM's UEFI stores boot entries and other variables. Empty with a BIOS, and with Xen, which stores
@@ -126,7 +127,7 @@ fn volume(answers: &Answers, vm: &Vm, number: usize, disk: &Disk) -> Value {
             Image::Demo | Image::Blank => String::new(),
         },
         "member": origin.and_then(|origin| origin.member.as_deref()).unwrap_or_default(),
-        "format": origin.map(|origin| Reading::of(vm, origin)).unwrap_or_default().word(),
+        "format": origin.map(|origin| ReadOptions::of(vm, origin)).unwrap_or_default().format_argument(),
         "other_files": origin.is_some_and(|origin| origin.other_files),
         "url": origin.and_then(|origin| origin.download.as_ref()).map_or("", |download| download.url.as_str()),
         "source_on_second": origin.is_some_and(|origin| origin.machine == Machine::Second),
@@ -135,7 +136,7 @@ fn volume(answers: &Answers, vm: &Vm, number: usize, disk: &Disk) -> Value {
 }
 
 /// The additional volume that stores a VM's UEFI variables. Its size is the size of the file that initializes it.
-fn store(answers: &Answers, vm: &Vm, path: &str) -> Value {
+fn uefi_volume(answers: &Answers, vm: &Vm, path: &str) -> Value {
     let origin = match &vm.source {
         VmSource::Made { uefi_variables, .. } => uefi_variables.clone(),
         VmSource::Config { .. } => None,
@@ -176,19 +177,19 @@ const TPM_BYTES: u64 = 4 << 20;
 pub(crate) fn volumes(answers: &Answers, vm: &Vm) -> Vec<u32> {
     vm.numbered_disks()
         .map(|(number, _)| number)
-        .chain(keeps_variables(answers, vm).then_some(UEFI_VOLUME))
+        .chain(stores_uefi_variables(answers, vm).then_some(UEFI_VOLUME))
         .chain(answers.mirrors_tpm(vm).then_some(TPM_VOLUME))
         .collect()
 }
 
 /// Whether a VM's UEFI variables are stored. Xen does not store them.
-fn keeps_variables(answers: &Answers, vm: &Vm) -> bool {
+fn stores_uefi_variables(answers: &Answers, vm: &Vm) -> bool {
     answers.hypervisor.kind == HypervisorKind::Kvm
         && matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. })
 }
 
 /// Overrides the variables that differ for a VM with its own mirror, none of whose files is on a shared mount.
-pub(super) fn mirrored(vm: &mut Value, number: u32, answers: &Answers) {
+pub(super) fn set_mirror_variables(vm: &mut Value, number: u32, answers: &Answers) {
     const FOLDER: &str = "/etc/hapair/vms";
     let name = vm["name"].as_str().unwrap_or_default().to_owned();
     vm["number"] = json!(number);
@@ -198,12 +199,12 @@ pub(super) fn mirrored(vm: &mut Value, number: u32, answers: &Answers) {
     vm["dir"] = json!(format!("{FOLDER}/{name}"));
     let mut volumes = vm["volumes"].as_array().cloned().unwrap_or_default();
     if vm["uefi_variables"] != "" {
-        vm["uefi_variables"] = json!(format!("/dev/drbd{}", UEFI_VOLUME * VOLUMES + number));
+        vm["uefi_variables"] = json!(format!("/dev/drbd{}", UEFI_VOLUME * VOLUME_MINOR_STEP + number));
     }
     let single = volumes.len() == 1;
     for volume in &mut volumes {
         let index = volume["number"].as_u64().and_then(|index| u32::try_from(index).ok()).unwrap_or_default();
-        let minor = index * VOLUMES + number;
+        let minor = index * VOLUME_MINOR_STEP + number;
         volume["minor"] = json!(minor);
         volume["path"] = json!(format!("/dev/drbd{minor}"));
         volume["backing"] = json!(backing(&name, index));

@@ -7,7 +7,7 @@ use crate::node::At;
 use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
 use crate::pair::drbd::mirror::HANDLER_BAN;
-use crate::pair::drbd::{Device, DiskState, Role, VOLUMES};
+use crate::pair::drbd::{Device, DiskState, Role, VOLUME_MINOR_STEP};
 use crate::pair::lvm::snapshots::is_scheduled;
 use crate::pair::lvm::{self, GROUP, POOL};
 use crate::pair::refusal::Refusal;
@@ -19,9 +19,9 @@ use crate::plan::variables::{self, backing};
 const FULL: u8 = 90;
 /// The maximum number of unscheduled snapshots per VM, so that the operator of one VM can't use up the space of all
 /// VMs.
-const MOST_KEPT: usize = 10;
+const MAX_MANUAL_SNAPSHOTS: usize = 10;
 /// The largest `keep_snapshots`, plus one for the new snapshot that is taken before the oldest expires.
-const MOST_SCHEDULED: usize = 101;
+const MAX_SCHEDULED_SNAPSHOTS: usize = 101;
 
 impl VmState<'_> {
     /// Returns the VM's disks if both copies of each are in sync, or if the only reachable copy is up to date. `why`
@@ -42,7 +42,7 @@ impl VmState<'_> {
         for at in self.present() {
             for device in &disks.drbd[at] {
                 match device {
-                    Some(device) if device.whole() => {}
+                    Some(device) if device.is_in_sync() => {}
                     Some(device) if self.absent.is_some() => self.require_latest_copy(at, device, why)?,
                     Some(device) => {
                         return refuse(
@@ -86,7 +86,7 @@ impl VmState<'_> {
         self.present().find(primary).or(self.absent.map(At::peer)).unwrap_or(At::First)
     }
 
-    pub(super) fn holder(&self, label: &str) -> Result<At, Refusal> {
+    pub(super) fn snapshot_node(&self, label: &str) -> Result<At, Refusal> {
         let all = self.snapshots();
         if let Some((at, _)) = all.iter().find(|(_, known)| *known == label) {
             return Ok(*at);
@@ -151,7 +151,7 @@ impl VmState<'_> {
             );
         }
         let count = self.snapshots().iter().filter(|(_, known)| is_scheduled(known) == is_scheduled(label)).count();
-        if count >= if is_scheduled(label) { MOST_SCHEDULED } else { MOST_KEPT } {
+        if count >= if is_scheduled(label) { MAX_SCHEDULED_SNAPSHOTS } else { MAX_MANUAL_SNAPSHOTS } {
             return refuse(
                 format!("{name} has {count} snapshots of this kind already, and may not have more"),
                 format!("remove one with `hapair vm snapshot {name} LABEL --remove`; `hapair vm list` shows them"),
@@ -173,7 +173,7 @@ impl VmState<'_> {
     }
 
     pub(super) fn remove_snapshot(&self, label: &str) -> Result<Invocation, Refusal> {
-        let at = self.holder(label)?;
+        let at = self.snapshot_node(label)?;
         let lvm = self.disks.iter().flat_map(|disks| &disks.lvm[at].volumes);
         let (first, others) = (lvm::snapshot(self.name, label, 0), format!("{}+{label}+", self.name));
         let volumes = lvm.filter(|volume| volume.name == first || volume.name.starts_with(&others));
@@ -185,10 +185,10 @@ impl VmState<'_> {
     /// backing volume would restore old generation identifiers.
     pub(super) fn rollback(&self, label: &str) -> Result<Invocation, Refusal> {
         let name = self.name;
-        let at = self.holder(label)?;
+        let at = self.snapshot_node(label)?;
         let disks = self.synced_disks("a rollback")?;
         let resource = self.view.resources.iter().find(|resource| resource.id == name);
-        if self.runs_on().is_some() || !resource.is_some_and(ResourceView::is_to_stop) {
+        if self.runs_on().is_some() || !resource.is_some_and(ResourceView::is_target_stopped) {
             return refuse(
                 format!("{name} has to be stopped while its disk is rolled back"),
                 format!("hapair vm stop {name}"),
@@ -211,7 +211,7 @@ impl VmState<'_> {
                     ),
                 );
             }
-            pairs.extend([(disks.minor + volume * VOLUMES).to_string(), format!("{GROUP}/{snapshot}")]);
+            pairs.extend([(disks.minor + volume * VOLUME_MINOR_STEP).to_string(), format!("{GROUP}/{snapshot}")]);
         }
         let variables =
             json!({"label": label, "node": self.nodes[at], "run": run_id(), "copy_program": COPY, "volumes": pairs});
@@ -267,7 +267,7 @@ impl VmState<'_> {
             "volume": volume,
             "volume_mib": wanted,
             "number": number,
-            "minor": disks.minor + number * VOLUMES,
+            "minor": disks.minor + number * VOLUME_MINOR_STEP,
             "mode": if self.grows_with_resync() { "sync" } else { "clean" },
         });
         Ok(Invocation::new("vm-grow", variables))

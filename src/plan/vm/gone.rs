@@ -11,7 +11,7 @@ use crate::plan::{Plan, PlannedAction, PlannedStep};
 
 /// Path prefixes of the state files that a node has about a guest or its data. The backups clean up their own state
 /// files.
-const NOTES: &[&str] = &[
+const STATE_FILE_PREFIXES: &[&str] = &[
     "/run/hapair/cancelled-",
     "/run/hapair/killed-",
     "/run/hapair/mend-",
@@ -53,7 +53,7 @@ done
 "#;
 
 /// A read that succeeds on a node that has a disk or a snapshot under this name.
-pub fn disk_is_there(answers: &Answers, vm: &str) -> Cmd {
+pub fn disk_exists_query(answers: &Answers, vm: &str) -> Cmd {
     match answers.storage.layout {
         Layout::DrbdPerVm => Cmd::read_sh(&format!("{VOLUMES}[ $# -gt 0 ]"), [GROUP, vm]),
         Layout::Ocfs2 => Cmd::read(["test", "-e", &variables::vm_disk(answers, vm, 0)]),
@@ -62,7 +62,7 @@ pub fn disk_is_there(answers: &Answers, vm: &str) -> Cmd {
 
 /// A plan that deletes the disk and its snapshots.
 #[must_use]
-pub fn disk_is_gone(answers: &Answers, vm: &str) -> Plan {
+pub fn delete_disk_plan(answers: &Answers, vm: &str) -> Plan {
     // A backup that has just ended may be removing a snapshot too.
     const DELETE: &str =
         r#"for volume; do lvremove -q -y "$group/$volume" || ! lvs "$group/$volume" >/dev/null 2>&1 || exit 1; done"#;
@@ -87,7 +87,7 @@ pub fn disk_is_gone(answers: &Answers, vm: &str) -> Plan {
         }
     };
     // A later VM with this name is a different guest, and must not inherit these state files.
-    let mut notes: Vec<String> = NOTES.iter().map(|start| format!("{start}{vm}")).collect();
+    let mut notes: Vec<String> = STATE_FILE_PREFIXES.iter().map(|start| format!("{start}{vm}")).collect();
     // If this file was edited by hand, it was not removed with the VM's other files.
     notes.push(format!("/var/lib/hapair/identity-{vm}.conf"));
     let forgotten = r#"for note; do [ ! -e "$note" ] || exit 1; done"#;
@@ -103,14 +103,14 @@ pub fn disk_is_gone(answers: &Answers, vm: &str) -> Plan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::preflight::samples;
+    use crate::diagnosis::preflight::samples;
     use crate::node::{Transport as _, local::Local};
 
     /// Returns the volumes that are deleted for `vm` when the volumes in `there` exist.
     fn deleted(vm: &str, there: &str) -> String {
         let mut answers = samples::answers();
         answers.storage.layout = Layout::DrbdPerVm;
-        let plan = disk_is_gone(&answers, vm);
+        let plan = delete_disk_plan(&answers, vm);
         let Some(Action::Command(command)) = plan.steps[0].actions[0].any() else { panic!("{plan:?}") };
         let tools = format!("lvs() {{ printf '  %s\\n' {there}; }}; lvremove() {{ echo \"$3\"; }};\n");
         let mut words = command.run.clone();
@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn the_next_vm_of_that_name_inherits_no_note() {
         let folder = tempfile::tempdir().expect("a folder");
-        let plan = disk_is_gone(&samples::answers(), "web");
+        let plan = delete_disk_plan(&samples::answers(), "web");
         let Some(Action::Command(command)) = plan.steps[0].actions[1].any() else { panic!("{plan:?}") };
         let root = format!("{}/", folder.path().display());
         let run = |words: &[String]| {

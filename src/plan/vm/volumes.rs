@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::{VmState, refuse};
-use crate::pair::drbd::VOLUMES;
+use crate::pair::drbd::VOLUME_MINOR_STEP;
 use crate::pair::lvm::{self, CLONING, GROUP, Volume};
 use crate::pair::refusal::Refusal;
 use crate::plan::operation::{Invocation, run_id};
@@ -26,7 +26,7 @@ impl VmState<'_> {
         };
         let all = disks.lvm.iter().flat_map(|lvm| &lvm.volumes).map(|volume| volume.name.as_str());
         let volumes: BTreeSet<String> = all.filter(is_its).map(|volume| format!("{GROUP}/{volume}")).collect();
-        let minor = disks.minor + number * VOLUMES;
+        let minor = disks.minor + number * VOLUME_MINOR_STEP;
         Ok((minor, Invocation::new("disk-remove", json!({"number": number + 1, "minor": minor, "volumes": volumes}))))
     }
 
@@ -38,7 +38,7 @@ impl VmState<'_> {
     /// too little space.
     pub fn copy_disks(&self, new: &str, label: Option<&str>) -> Result<(Vec<u64>, Invocation), Refusal> {
         let (name, disks) = (self.name, self.synced_disks("a clone")?);
-        let at = label.map_or(Ok(self.writer(disks)), |label| self.holder(label))?;
+        let at = label.map_or(Ok(self.writer(disks)), |label| self.snapshot_node(label))?;
         let (mut sizes, mut pairs, mut total) = (Vec::new(), Vec::new(), 0);
         for &number in &disks.volumes {
             let source = label.map_or_else(|| backing(name, number), |label| lvm::snapshot(name, label, number));

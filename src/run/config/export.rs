@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 
 use crate::answers::document::{Document, read_named};
-use crate::answers::settings::{Named, Setting, Settings};
+use crate::answers::settings::{ReferencedContent, Setting, Settings};
 use crate::answers::{Secret, edit, load};
 use crate::run::atomic;
 
@@ -18,7 +18,7 @@ use crate::run::atomic;
 pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<()>) -> Result<Document> {
     let (base, mut values) = (atomic::folder(path), BTreeMap::new());
     let is_there = |name: &str, content: &Secret| read_named(name, base).as_ref() == Some(content);
-    let old = Settings::of(&load::read(path).map(|(text, _)| text).unwrap_or_default(), &Named::new());
+    let old = Settings::of(&load::read(path).map(|(text, _)| text).unwrap_or_default(), &ReferencedContent::new());
     for setting in document.settings().iter() {
         let Some(name) = &reference(setting, &old) else { continue };
         // A YAML alias takes its value from its anchor.
@@ -29,7 +29,7 @@ pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<(
         let content = &Secret::new(setting.value());
         // An environment variable disappears with this shell, but the user who set it does not want a file instead.
         if is_there(name, content) {
-            values.insert(setting.key.clone(), setting.naming(name));
+            values.insert(setting.key.clone(), setting.reference_to(name));
             continue;
         }
         let wanted = name.rsplit(['/', ':']).next().unwrap_or(name).trim_start_matches(['~', '.']);
@@ -43,7 +43,7 @@ pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<(
             create(&base.join(&own), &format!("{}\n", content.reveal()))?;
             tell(format!("wrote {}", base.join(&own).display()))?;
         }
-        values.insert(setting.key.clone(), setting.naming(&own));
+        values.insert(setting.key.clone(), setting.reference_to(&own));
     }
     let text = document.with_values(&values);
     match std::fs::read(path) {
@@ -53,7 +53,7 @@ pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<(
                 tell(format!(
                     "{} had comments that the pair's answers lack; it is kept as {}",
                     path.display(),
-                    keep_old(path)?.display()
+                    save_old_copy(path)?.display()
                 ))?;
             }
             // The file may receive secrets that it did not contain before.
@@ -79,7 +79,7 @@ fn reference(setting: &Setting, old: &Settings) -> Option<String> {
 }
 
 /// Copies a file to `FILE.old` or, if that name is taken, to the first free `FILE.old-N`.
-pub fn keep_old(path: &Path) -> Result<PathBuf> {
+pub fn save_old_copy(path: &Path) -> Result<PathBuf> {
     let bytes = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
     let name = |number: u32| {
         format!("{}.old{}", path.display(), if number == 1 { String::new() } else { format!("-{number}") })

@@ -19,26 +19,26 @@ const FILE: &str = "files.json";
 
 /// Records that an answers file contained all settings of a revision.
 #[derive(Debug, Serialize, Deserialize)]
-struct Sighting {
+struct FileMatch {
     file: FileVersion,
     revision: String,
 }
 
-fn sightings(state: &Path) -> Vec<Sighting> {
+fn file_matches(state: &Path) -> Vec<FileMatch> {
     // Without these records, a file is evaluated by its content alone.
-    state::kept(state, FILE, "").ok().flatten().unwrap_or_default()
+    state::load_json(state, FILE, "").ok().flatten().unwrap_or_default()
 }
 
 /// Records in the state folder that a file contains all settings of this revision.
 pub fn note_seen(state: &Path, file: FileVersion, revision: &Revision) -> Result<()> {
-    let mut all = sightings(state);
+    let mut all = file_matches(state);
     if all.iter().any(|it| it.revision == revision.name && file.follows(&it.file)) {
         return Ok(());
     }
     all.retain(|it| it.file.path != file.path);
-    all.push(Sighting { file, revision: revision.name.clone() });
+    all.push(FileMatch { file, revision: revision.name.clone() });
     state::make(state)?;
-    state::keep(state, FILE, &all)
+    state::save_json(state, FILE, &all)
 }
 
 /// An answers file that lacks changes that were made to the pair.
@@ -61,8 +61,8 @@ impl std::fmt::Debug for Stale {
 
 impl Stale {
     /// Returns `None` if the file would revert no change. `history` is ordered oldest first.
-    pub fn judge(own: Settings, file: &FileVersion, state: &Path, history: &[Revision]) -> Option<Self> {
-        let seen = sightings(state);
+    pub fn evaluate(own: Settings, file: &FileVersion, state: &Path, history: &[Revision]) -> Option<Self> {
+        let seen = file_matches(state);
         let is_seen = |revision: &Revision| {
             let noted = seen.iter().filter(|it| it.revision == revision.name).map(|it| &it.file);
             noted.chain(&revision.content.file).any(|it| file.follows(it))
@@ -77,7 +77,7 @@ impl Stale {
             // The file may have received later changes by hand, or be a newer copy.
             Some(_) => { candidates }.find(|(_, later)| lacking(&all[0], later, &own).is_empty())?,
             None => candidates
-                .min_by_key(|(_, revision)| revision.changes(&own).iter().filter(|it| is_known(it)).count())?,
+                .min_by_key(|(_, revision)| revision.changes(&own).iter().filter(|it| is_certain(it)).count())?,
         };
         let later = history[base + 1..].iter().map(Revision::describe).collect();
         let (base, head) = (all[base].clone(), all.pop()?);
@@ -87,7 +87,7 @@ impl Stale {
     /// The changes that the user made in the file and that the pair does not have.
     pub fn own_changes(&self) -> Vec<Change<'_>> {
         let mut changes = lacking(&self.base, &self.own, &self.head);
-        changes.retain(|change| self.is_edited || is_known(change));
+        changes.retain(|change| self.is_edited || is_certain(change));
         changes
     }
 
@@ -113,7 +113,7 @@ impl Stale {
 
 /// Whether a difference between a revision and a file is certainly real. If a replaced secret was masked in the
 /// revision, the file may still contain that old secret, and must not bring it back.
-fn is_known(change: &Change<'_>) -> bool {
+fn is_certain(change: &Change<'_>) -> bool {
     change.new.is_none() || !change.old.is_some_and(|old| old.value().ends_with(MASK))
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::revision::{Damaged, Forget, Revision, number};
 use crate::answers::design::Design;
-use crate::node::{At, Cmd, Lost, Node, Output, Pair};
+use crate::node::{At, Cmd, Node, Output, Pair, TransportError};
 use crate::run::failure::{Failure, failed, refused, unreachable};
 
 /// The folder of the revisions on each node.
@@ -90,7 +90,7 @@ pub struct Store {
 
 impl Store {
     /// Queries both nodes in parallel. Also returns the error for each node that did not respond.
-    pub fn read(pair: &Pair, cluster: &str, all: bool) -> (Self, [Option<Lost>; 2]) {
+    pub fn read(pair: &Pair, cluster: &str, all: bool) -> (Self, [Option<TransportError>; 2]) {
         let replies = At::both(|at| pair.at(at).exec(&Replica::read(all)));
         // Ignore the revisions of another pair. The check of the node records refuses such a node.
         let is_ours = |replica: &Replica| replica.head().is_none_or(|head| head.content.cluster == cluster);
@@ -125,7 +125,7 @@ impl Store {
     }
 
     /// The node that did not respond, if its peer has a configuration.
-    pub fn silent(&self) -> Option<At> {
+    pub fn unresponsive_node(&self) -> Option<At> {
         At::BOTH.into_iter().find(|at| self.replicas[*at].is_none() && self.head().is_some())
     }
 

@@ -4,14 +4,14 @@
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use super::look::watch;
-use super::{Engine, Looked, Stop};
+use super::query::watch;
+use super::{Engine, QueryResults, Stop};
 use crate::change::Change;
 use crate::exit;
-use crate::node::{At, Cmd, Lost, Output};
+use crate::node::{At, Cmd, Output, TransportError};
 use crate::pair::health;
 use crate::pair::refusal::{Refusal, RefusalKind};
-use crate::plan::action::{Action, Order, Settle, State, command};
+use crate::plan::action::{Action, Settle, State, WriteCommand, command};
 use crate::plan::{PlannedAction, PlannedStep};
 use crate::run::continuation;
 use crate::run::event::Event;
@@ -21,31 +21,31 @@ use crate::run::ticker;
 /// How many lines of a failed command's stderr are shown.
 const TAIL: usize = 12;
 /// Interval between reports that a command is still running.
-const STILL: Duration = Duration::from_secs(15);
+const STILL_RUNNING_INTERVAL: Duration = Duration::from_secs(15);
 /// Interval between queries for a command's progress.
 const PROGRESS: Duration = Duration::from_secs(3);
 /// Pause between two checks while waiting for the end state.
-const BETWEEN: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// Longest pause between two checks of a slow node.
 const LONGEST_PAUSE: Duration = Duration::from_secs(120);
 
 impl Engine<'_> {
     /// Applies one action. Returns 1 if the action changed something, otherwise 0.
-    pub(super) fn instance(
+    pub(super) fn apply_action(
         &self,
         step: &PlannedStep,
         action: &PlannedAction,
         at: At,
-        seen: &Looked,
+        seen: &QueryResults,
     ) -> Result<usize, Stop> {
-        let (Some(began), Some(instance)) = (self.announce(step, action, at, seen)?, action.on(at)) else {
+        let (Some(began), Some(instance)) = (self.record_intent(step, action, at, seen)?, action.on(at)) else {
             return Ok(0);
         };
         let settle = instance.settle();
         let reboots = settle.as_ref().is_some_and(|settle| settle.reboots);
         // A pair-wide action does not always reboot the first node.
         let down = instance.reboots().unwrap_or(at);
-        let orders = self.orders(step, action, at, seen)?;
+        let orders = self.pending_writes(step, action, at, seen)?;
         // A resumed run may only have to wait for a reboot that an earlier run requested.
         if reboots && !orders.is_empty() {
             self.remember_boot(step, down)?;
@@ -54,8 +54,8 @@ impl Engine<'_> {
             return Err(self.reboot_here(step, action, down, &orders));
         }
         let carry_out = || {
-            self.give_orders(step, action, &orders, reboots)?;
-            let Some(locks) = self.locks.filter(|_| instance.goes_on_alone()) else {
+            self.run_writes(step, action, &orders, reboots)?;
+            let Some(locks) = self.locks.filter(|_| instance.waits_without_lock()) else {
                 return self.until_satisfied(step, action, at, settle.as_ref());
             };
             locks.pause();
@@ -68,36 +68,36 @@ impl Engine<'_> {
             }
             _ => carry_out()?,
         }
-        self.confirm(step, action, at, began)?;
+        self.record_result(step, action, at, began)?;
         Ok(1)
     }
 
     /// Runs the write commands of an action, stopping at the first failure. If `reboots` is set, the last command may
     /// drop its own connection.
-    pub(super) fn give_orders(
+    pub(super) fn run_writes(
         &self,
         step: &PlannedStep,
         action: &PlannedAction,
-        orders: &[Order],
+        orders: &[WriteCommand],
         reboots: bool,
     ) -> Result<(), Stop> {
         if action.any().is_some_and(|instance| instance.nodes_in_parallel()) {
             let own = |at: At| orders.iter().filter(move |order| order.at == at);
-            let results = At::both(|at| own(at).try_for_each(|order| self.order(step, action, order, false)));
+            let results = At::both(|at| own(at).try_for_each(|order| self.run_write(step, action, order, false)));
             return results.into_iter().collect();
         }
         (1..)
             .zip(orders)
-            .try_for_each(|(number, order)| self.order(step, action, order, reboots && number == orders.len()))
+            .try_for_each(|(number, order)| self.run_write(step, action, order, reboots && number == orders.len()))
     }
 
     /// Records the intent and returns the start time, or `None` if the action is already satisfied.
-    pub(super) fn announce(
+    pub(super) fn record_intent(
         &self,
         step: &PlannedStep,
         action: &PlannedAction,
         at: At,
-        seen: &Looked,
+        seen: &QueryResults,
     ) -> Result<Option<Instant>, Stop> {
         let change = match seen.state(0, action, at, &self.memory()) {
             State::Satisfied => return Ok(None),
@@ -115,7 +115,7 @@ impl Engine<'_> {
         }
         let Some(instance) = action.on(at) else { return Ok(None) };
         let began = Instant::now();
-        self.say(&Event::ActionStarting {
+        self.report(&Event::ActionStarting {
             step: step.step.id.clone(),
             action: action.id.clone(),
             node: self.name(action, at),
@@ -126,14 +126,14 @@ impl Engine<'_> {
     }
 
     /// Records the result.
-    pub(super) fn confirm(
+    pub(super) fn record_result(
         &self,
         step: &PlannedStep,
         action: &PlannedAction,
         at: At,
         began: Instant,
     ) -> Result<(), Stop> {
-        self.say(&Event::ActionDone {
+        self.report(&Event::ActionDone {
             step: step.step.id.clone(),
             action: action.id.clone(),
             node: self.name(action, at),
@@ -143,15 +143,15 @@ impl Engine<'_> {
     }
 
     /// The write commands that a node in the state `seen` still needs.
-    pub(super) fn orders(
+    pub(super) fn pending_writes(
         &self,
         step: &PlannedStep,
         action: &PlannedAction,
         at: At,
-        seen: &Looked,
-    ) -> Result<Vec<Order>, Stop> {
+        seen: &QueryResults,
+    ) -> Result<Vec<WriteCommand>, Stop> {
         let Some(instance) = action.on(at) else { return Ok(Vec::new()) };
-        let orders = seen.with(0, &self.memory(), |seen| instance.orders(at, seen));
+        let orders = seen.with(0, &self.memory(), |seen| instance.writes(at, seen));
         let mut orders = orders.map_err(|error| self.failure(step, action, at, format!("{error:#}"), ""))?;
         // Commands that run once for the pair are addressed to the first node. If the first node is absent, the second
         // node runs them.
@@ -177,18 +177,18 @@ impl Engine<'_> {
         carry_out: impl FnOnce() -> Result<(), Stop>,
     ) -> Result<(), Stop> {
         let Some(cmd) = &self.continuation else { return carry_out() };
-        self.order(step, action, &Order::new(here, cmd.clone()), false)?;
+        self.run_write(step, action, &WriteCommand::new(here, cmd.clone()), false)?;
         let ended = carry_out();
-        let forgotten = continuation::forget(self.pair.at(here)).map_err(Stop::from);
+        let forgotten = continuation::remove_unit(self.pair.at(here)).map_err(Stop::from);
         ended.and(forgotten.map(drop))
     }
 
     /// Reboots the machine that this process runs on, after telling the user how the run continues.
-    fn reboot_here(&self, step: &PlannedStep, action: &PlannedAction, at: At, orders: &[Order]) -> Stop {
+    fn reboot_here(&self, step: &PlannedStep, action: &PlannedAction, at: At, orders: &[WriteCommand]) -> Stop {
         let name = &self.pair.at(at).name;
         let go = || -> Result<(), Stop> {
             if let Some(cmd) = &self.continuation {
-                self.order(step, action, &Order::new(at, cmd.clone()), false)?;
+                self.run_write(step, action, &WriteCommand::new(at, cmd.clone()), false)?;
             }
             let how = if self.continuation.is_some() {
                 "the run continues by itself"
@@ -196,11 +196,11 @@ impl Engine<'_> {
                 "continue with the same command"
             };
             let text = format!("hapair runs on {name}, which reboots now; after the boot {how}: {}", self.resume);
-            self.say(&Event::Note { text })?;
+            self.report(&Event::Note { text })?;
             for order in orders {
-                self.order(step, action, order, true)?;
+                self.run_write(step, action, order, true)?;
             }
-            self.say(&Event::Interrupted { step: step.step.id.clone(), resume: self.resume.clone() })
+            self.report(&Event::Interrupted { step: step.step.id.clone(), resume: self.resume.clone() })
         };
         match go() {
             Ok(()) => Stop::Rebooting,
@@ -208,27 +208,34 @@ impl Engine<'_> {
         }
     }
 
-    fn order(&self, step: &PlannedStep, action: &PlannedAction, order: &Order, reboots: bool) -> Result<(), Stop> {
+    fn run_write(
+        &self,
+        step: &PlannedStep,
+        action: &PlannedAction,
+        order: &WriteCommand,
+        reboots: bool,
+    ) -> Result<(), Stop> {
         let node = self.pair.at(order.at);
         // If the skipped command was needed after all, the following check reports that.
         if node.transport.is_absent() {
             return Ok(());
         }
         let name = if order.cmd.is_for_witness() { "the witness" } else { &node.name };
-        self.say(&Event::Command { node: name.to_owned(), command: order.cmd.shown() })?;
+        self.report(&Event::Command { node: name.to_owned(), command: order.cmd.shown() })?;
         let still = |so_far: Duration| {
             // If the sink has failed, the next event reports the error.
-            let _ = self.say(&Event::CommandRuns { node: name.to_owned(), seconds: so_far.as_secs() });
+            let _ = self.report(&Event::CommandRuns { node: name.to_owned(), seconds: so_far.as_secs() });
         };
-        let output = match ticker::during(STILL, still, || self.exec_with_progress(step, action, order)) {
-            Ok(output) => output,
-            // A reboot may end the connection instead of answering.
-            Err(Lost::Dropped(_)) if reboots => return Ok(()),
-            Err(lost) => {
-                let failure = self.lost(Some(step), order.at, &lost);
-                return Err(Failure { command: Some(order.cmd.shown()), ..failure }.into());
-            }
-        };
+        let output =
+            match ticker::during(STILL_RUNNING_INTERVAL, still, || self.exec_with_progress(step, action, order)) {
+                Ok(output) => output,
+                // A reboot may end the connection instead of answering.
+                Err(TransportError::Dropped(_)) if reboots => return Ok(()),
+                Err(lost) => {
+                    let failure = self.connection_failure(Some(step), order.at, &lost);
+                    return Err(Failure { command: Some(order.cmd.shown()), ..failure }.into());
+                }
+            };
         if output.ok() {
             return Ok(());
         }
@@ -237,7 +244,9 @@ impl Engine<'_> {
             return self.interrupted(step);
         }
         let what = match output.code {
-            Output::LATE => format!("the command took longer than {} s and was stopped", order.cmd.timeout.as_secs()),
+            Output::TIMED_OUT => {
+                format!("the command took longer than {} s and was stopped", order.cmd.timeout.as_secs())
+            }
             127 => "this command does not exist on the node".to_owned(),
             code => format!("the command failed with exit code {code}"),
         };
@@ -260,7 +269,12 @@ impl Engine<'_> {
     }
 
     /// Runs a write command. If the action supports it, reports progress meanwhile and cancels the command on Ctrl-C.
-    fn exec_with_progress(&self, step: &PlannedStep, action: &PlannedAction, order: &Order) -> Result<Output, Lost> {
+    fn exec_with_progress(
+        &self,
+        step: &PlannedStep,
+        action: &PlannedAction,
+        order: &WriteCommand,
+    ) -> Result<Output, TransportError> {
         let node = self.pair.at(order.at);
         let command = match action.on(order.at) {
             Some(Action::Command(command)) if !(command.progress.is_empty() && command.cancel.is_empty()) => command,
@@ -283,7 +297,7 @@ impl Engine<'_> {
             // On a slow node, progress queries must not take time away from the write command.
             *next = began + 10 * began.elapsed();
             if progress.is_some() {
-                let _ = self.say(&Event::Waiting {
+                let _ = self.report(&Event::Waiting {
                     step: step.step.id.clone(),
                     node: self.name(action, order.at),
                     what: "the transfer".to_owned(),
@@ -317,20 +331,20 @@ impl Engine<'_> {
             let state = match looked {
                 Ok(looked) => {
                     let state = looked.state(0, action, at, &self.memory());
-                    if matches!(state, State::Drift(_)) && action.on(at).is_some_and(|it| it.in_parts()) {
-                        next = self.orders(step, action, at, &looked)?;
+                    if matches!(state, State::Drift(_)) && action.on(at).is_some_and(|it| it.is_incremental()) {
+                        next = self.pending_writes(step, action, at, &looked)?;
                     }
                     state
                 }
                 Err((lost_at, lost)) => match settle {
                     Some(settle)
                         if (settle.reboots || cuts_network)
-                            && matches!(lost, Lost::Unreachable(_) | Lost::Dropped(_)) =>
+                            && matches!(lost, TransportError::Unreachable(_) | TransportError::Dropped(_)) =>
                     {
                         self.pair.at(lost_at).transport.reset();
                         State::Unknown(format!("{} does not answer", self.pair.at(lost_at).name))
                     }
-                    _ => return Err(self.lost(Some(step), lost_at, &lost).into()),
+                    _ => return Err(self.connection_failure(Some(step), lost_at, &lost).into()),
                 },
             };
             let (detail, progress) = match state {
@@ -358,7 +372,7 @@ impl Engine<'_> {
             if self.cancel.requested() && !settle.reboots {
                 return self.interrupted(step);
             }
-            self.say(&Event::Waiting {
+            self.report(&Event::Waiting {
                 step: step.step.id.clone(),
                 node: self.name(action, at),
                 what: settle.what.clone(),
@@ -368,21 +382,25 @@ impl Engine<'_> {
             // The connection that the check used may predate the network change.
             if !next.is_empty() && (!cuts_network || self.reconnect(at).is_ok()) {
                 for order in &next {
-                    self.order(step, action, order, false)?;
+                    self.run_write(step, action, order, false)?;
                 }
                 continue;
             }
             // On a slow node a check causes real load. Most of the node's time must go to the operation that the run is
             // waiting for.
             let has_waited = action.on(at).is_some_and(|it| it.watches(at) != it.reads(at));
-            std::thread::sleep(if has_waited { BETWEEN.saturating_sub(looking.elapsed()) } else { BETWEEN.max(pause) });
-            self.until_a_sign(action, at);
+            std::thread::sleep(if has_waited {
+                CHECK_INTERVAL.saturating_sub(looking.elapsed())
+            } else {
+                CHECK_INTERVAL.max(pause)
+            });
+            self.wait_for_completion_hint(action, at);
         }
     }
 
     /// Opens a new connection over a node's network: to the node, or from the node to its peer if hapair runs on the
     /// node.
-    fn reconnect(&self, at: At) -> Result<(), (At, Lost)> {
+    fn reconnect(&self, at: At) -> Result<(), (At, TransportError)> {
         let far = if self.local == Some(at) && self.pair.absent().is_none() { at.peer() } else { at };
         let node = self.pair.at(far);
         node.transport.reset();
@@ -391,9 +409,9 @@ impl Engine<'_> {
 
     /// Polls the action's completion indicator (`sign`), if there is one. The wait is limited, because only a full
     /// check shows what went wrong.
-    fn until_a_sign(&self, action: &PlannedAction, at: At) {
+    fn wait_for_completion_hint(&self, action: &PlannedAction, at: At) {
         const LIMIT: Duration = Duration::from_secs(30);
-        let Some((shown_by, sign)) = action.on(at).and_then(|instance| instance.sign()) else { return };
+        let Some((shown_by, sign)) = action.on(at).and_then(|instance| instance.readiness_probe()) else { return };
         let node = self.pair.at(if action.is_pair() { self.pair.acting_for(shown_by) } else { at });
         let began = Instant::now();
         while began.elapsed() < LIMIT && !self.cancel.requested() {
@@ -402,7 +420,7 @@ impl Engine<'_> {
                 Ok(_) => {}
                 Err(_) => node.transport.reset(),
             }
-            std::thread::sleep(BETWEEN);
+            std::thread::sleep(CHECK_INTERVAL);
         }
     }
 
@@ -423,9 +441,9 @@ impl Engine<'_> {
             if began.elapsed().mul_f64(node.transport.clock_rate()) >= LIMIT {
                 let what = format!("still not healthy after {} s: {missing}", LIMIT.as_secs());
                 let next = "repair it before its peer is changed";
-                return Err(self.ended(exit::STEP_FAILED, Some(step), Some(&node.name), what, next).into());
+                return Err(self.run_failure(exit::STEP_FAILED, Some(step), Some(&node.name), what, next).into());
             }
-            self.say(&Event::Waiting {
+            self.report(&Event::Waiting {
                 step: step.step.id.clone(),
                 node: Some(node.name.clone()),
                 what: format!("the node to be healthy before its peer is changed: {missing}"),
@@ -440,10 +458,10 @@ impl Engine<'_> {
         let node = self.pair.at(at);
         let boot_id = node
             .exec(&Cmd::read(["cat", "/proc/sys/kernel/random/boot_id"]))
-            .map_err(|lost| self.lost(Some(step), at, &lost))?
+            .map_err(|lost| self.connection_failure(Some(step), at, &lost))?
             .line();
-        self.say(&Event::Rebooting { node: node.name.clone(), boot_id: boot_id.clone() })?;
-        self.known().boot_before[at] = Some(boot_id);
+        self.report(&Event::Rebooting { node: node.name.clone(), boot_id: boot_id.clone() })?;
+        self.lock_memory().boot_before[at] = Some(boot_id);
         Ok(())
     }
 
@@ -451,7 +469,7 @@ impl Engine<'_> {
         let node = self.name(action, at);
         Failure {
             action: action.on(at).map(|action| action.title()),
-            ..self.ended(exit::STEP_FAILED, Some(step), node.as_deref(), what, next)
+            ..self.run_failure(exit::STEP_FAILED, Some(step), node.as_deref(), what, next)
         }
     }
 

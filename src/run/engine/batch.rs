@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 use std::time::Instant;
 
-use super::{Engine, Looked, Stop, checked_together, wherever_it_runs};
+use super::{Engine, QueryResults, Stop, checked_together, wherever_it_runs};
 use crate::exit;
 use crate::node::At;
 use crate::plan::action::{Action, State};
 use crate::plan::{PlannedAction, PlannedStep};
 
 /// The index of an action whose write commands have run, and the time at which its intent was recorded.
-type Begun = (usize, Instant);
+type StartedAction = (usize, Instant);
 
 /// Splits actions into series. A series consists of consecutive actions of one kind that have distinct titles and,
 /// except for files, belong to distinct VMs. Any other action forms a series of its own.
@@ -44,22 +44,23 @@ fn series(actions: &[PlannedAction]) -> Vec<Vec<&PlannedAction>> {
 impl Engine<'_> {
     /// Applies a step on both nodes in parallel, and returns how many actions changed something. `seen` is the result
     /// of the step's check.
-    pub(super) fn in_series(&self, step: &PlannedStep, seen: &Looked) -> Result<usize, Stop> {
+    pub(super) fn in_series(&self, step: &PlannedStep, seen: &QueryResults) -> Result<usize, Stop> {
         let all = series(&step.actions);
         let mut ahead = seen.split(all.iter().map(Vec::len));
-        let was_done: Vec<bool> = all.iter().zip(&ahead).map(|(it, seen)| self.open(it, seen).is_empty()).collect();
+        let was_done: Vec<bool> =
+            all.iter().zip(&ahead).map(|(it, seen)| self.unsatisfied(it, seen).is_empty()).collect();
         let mut changed = 0;
         for (index, series) in all.iter().enumerate() {
             let seen = match ahead.pop_front() {
                 Some(seen) => seen,
                 None => {
                     let next = checked_together(&all, &was_done, index);
-                    let looked = self.look(Some(step), &next.concat())?;
+                    let looked = self.query(Some(step), &next.concat())?;
                     ahead = looked.split(next.iter().map(Vec::len)).split_off(1);
                     looked.slice(0, series.len())
                 }
             };
-            let open = self.open(series, &seen);
+            let open = self.unsatisfied(series, &seen);
             if open.is_empty() {
                 continue;
             }
@@ -73,7 +74,7 @@ impl Engine<'_> {
                 continue;
             }
             for (number, (action, seen)) in open.into_iter().enumerate() {
-                let seen = if number == 0 { seen } else { self.look(Some(step), &[action])? };
+                let seen = if number == 0 { seen } else { self.query(Some(step), &[action])? };
                 changed += self.on_both(step, action, &seen)?;
             }
         }
@@ -81,7 +82,11 @@ impl Engine<'_> {
     }
 
     /// The actions of a series that are not satisfied, each with its part of the check.
-    fn open<'p>(&self, series: &[&'p PlannedAction], seen: &Looked) -> Vec<(&'p PlannedAction, Looked)> {
+    fn unsatisfied<'p>(
+        &self,
+        series: &[&'p PlannedAction],
+        seen: &QueryResults,
+    ) -> Vec<(&'p PlannedAction, QueryResults)> {
         let memory = self.memory();
         let is_open = |&index: &usize| {
             seen.states(index, series[index], &memory).iter().any(|(_, state)| *state != State::Satisfied)
@@ -95,13 +100,13 @@ impl Engine<'_> {
     fn batch(
         &self,
         step: &PlannedStep,
-        open: &[(&PlannedAction, Looked)],
+        open: &[(&PlannedAction, QueryResults)],
         next: &[&PlannedAction],
-    ) -> Result<(usize, Option<Looked>), Stop> {
+    ) -> Result<(usize, Option<QueryResults>), Stop> {
         let begun = [OnceLock::new(), OnceLock::new()];
         let given = wherever_it_runs(open[0].0, |at| {
             let mut own = Vec::new();
-            let result = self.give(step, open, at, &mut own);
+            let result = self.run_batch_writes(step, open, at, &mut own);
             let count = begun[at].get_or_init(|| own).len();
             result.map(|()| count)
         });
@@ -124,19 +129,19 @@ impl Engine<'_> {
         }
     }
 
-    fn give(
+    fn run_batch_writes(
         &self,
         step: &PlannedStep,
-        open: &[(&PlannedAction, Looked)],
+        open: &[(&PlannedAction, QueryResults)],
         at: At,
-        begun: &mut Vec<Begun>,
+        begun: &mut Vec<StartedAction>,
     ) -> Result<(), Stop> {
         for (index, (action, seen)) in open.iter().enumerate() {
             if self.cancel.requested() {
                 return Err(Stop::Interrupted);
             }
-            let Some(began) = self.announce(step, action, at, seen)? else { continue };
-            self.give_orders(step, action, &self.orders(step, action, at, seen)?, false)?;
+            let Some(began) = self.record_intent(step, action, at, seen)? else { continue };
+            self.run_writes(step, action, &self.pending_writes(step, action, at, seen)?, false)?;
             begun.push((index, began));
         }
         Ok(())
@@ -146,13 +151,13 @@ impl Engine<'_> {
         &self,
         step: &PlannedStep,
         actions: &[&PlannedAction],
-        begun: &[Vec<Begun>; 2],
+        begun: &[Vec<StartedAction>; 2],
         next: &[&PlannedAction],
-    ) -> Result<Option<Looked>, Stop> {
+    ) -> Result<Option<QueryResults>, Stop> {
         if begun.iter().all(Vec::is_empty) {
             return Ok(None);
         }
-        let seen = self.look(Some(step), &[actions, next].concat())?;
+        let seen = self.query(Some(step), &[actions, next].concat())?;
         let waits = wherever_it_runs(actions[0], |at| {
             let mut waits = 0;
             for &(index, began) in &begun[at] {
@@ -162,7 +167,7 @@ impl Engine<'_> {
                     self.until_satisfied(step, action, at, settle.as_ref())?;
                     waits += 1;
                 }
-                self.confirm(step, action, at, began)?;
+                self.record_result(step, action, at, began)?;
             }
             Ok(waits)
         })?;

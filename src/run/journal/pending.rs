@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Line;
-use crate::plan::action::undoing::Begun;
+use crate::plan::action::undoing::StartedAction;
 use crate::run::event::Event;
 
 /// The action that an earlier run left unfinished: the last event that announced a change and has no result. Two
@@ -30,7 +30,7 @@ pub fn unfinished(lines: &[Line]) -> Option<&Event> {
 
 /// For each node in `names`, the boot id from before a reboot that an earlier run requested and whose completion no run
 /// has recorded.
-pub fn rebooted(lines: &[Line], names: &[String; 2]) -> [Option<String>; 2] {
+pub fn pending_reboots(lines: &[Line], names: &[String; 2]) -> [Option<String>; 2] {
     let mut open: [Option<String>; 2] = [None, None];
     for line in lines {
         // The node whose reboot is over; `None` means both nodes.
@@ -57,10 +57,10 @@ pub fn rebooted(lines: &[Line], names: &[String; 2]) -> [Option<String>; 2] {
 }
 
 /// Every action that any run has started, whatever the result.
-pub fn begun(lines: &[Line]) -> BTreeSet<Begun> {
+pub fn started_actions(lines: &[Line]) -> BTreeSet<StartedAction> {
     let one = |line: &Line| match &line.event {
         Event::ActionStarting { step, title, node, .. } => {
-            Some(Begun { step: step.clone(), title: title.clone(), node: node.clone() })
+            Some(StartedAction { step: step.clone(), title: title.clone(), node: node.clone() })
         }
         _ => None,
     };
@@ -115,7 +115,7 @@ mod tests {
     fn a_reboot_without_a_recorded_end_is_known() {
         let names = ["node1".to_owned(), "node2".to_owned()];
         let boot = |node: &str| Event::Rebooting { node: node.to_owned(), boot_id: format!("{node} before") };
-        let known = |events: &[Event]| rebooted(&lines(events), &names);
+        let known = |events: &[Event]| pending_reboots(&lines(events), &names);
         assert_eq!(known(&[action("node1", false), boot("node1")]), [Some("node1 before".to_owned()), None]);
         let one = known(&[boot("node1"), boot("node2"), action("node1", true)]);
         assert_eq!(one, [None, Some("node2 before".to_owned())]);

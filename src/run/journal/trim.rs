@@ -46,7 +46,7 @@ mod tests {
     use super::*;
     use crate::change::Change;
     use crate::run::event::Sink as _;
-    use crate::run::journal::{Journal, begun};
+    use crate::run::journal::{Journal, started_actions};
 
     fn run(number: usize) -> Vec<Event> {
         let (step, node) = (format!("step{}", number % 3), Some("node1".to_owned()));
@@ -84,7 +84,7 @@ mod tests {
             }
         }
         let lines = Journal::read(state.path(), "x").expect("reads");
-        assert_eq!(begun(&lines).len(), 15, "each action of each step");
+        assert_eq!(started_actions(&lines).len(), 15, "each action of each step");
         let whole = lines.iter().filter(|line| matches!(&line.event, Event::Note { .. })).count();
         assert_eq!(whole, RUNS + 1);
         assert!(lines.windows(2).all(|pair| pair[0].time <= pair[1].time));

@@ -97,13 +97,13 @@ impl Part {
     /// Whether a node may go down without a clean shutdown, so that the peer has to replay that node's file system
     /// journal.
     #[must_use]
-    pub fn may_end_a_node(self) -> bool {
+    pub fn may_crash_a_node(self) -> bool {
         !matches!(self, Part::Migrate | Part::Standby | Part::Halt | Part::DiskError | Part::PoolFull)
     }
 
     /// Describes how the fault is undone.
     #[must_use]
-    pub fn restored(self) -> &'static str {
+    pub fn recovery_description(self) -> &'static str {
         match self {
             Part::Migrate => "the constraints are removed; in any case they expire after 30 minutes",
             Part::Standby => {
@@ -168,7 +168,7 @@ impl std::fmt::Display for Part {
 /// The requested parts, in order and without duplicates. If `only` is empty, the default parts for the pair. `mirrored`
 /// means that each VM has its own mirror.
 #[must_use]
-pub fn asked(only: &[Part], mirrored: bool) -> Vec<Part> {
+pub fn selected(only: &[Part], mirrored: bool) -> Vec<Part> {
     let usual = |part: &Part| match part {
         // Runs only when requested by name.
         Part::PoolFull => false,
@@ -183,8 +183,8 @@ mod tests {
 
     #[test]
     fn each_part_runs_once_and_in_order() {
-        assert_eq!(asked(&[Part::Kill, Part::Migrate, Part::Kill], false), [Part::Migrate, Part::Kill]);
-        assert_eq!([asked(&[], false).len(), asked(&[], true).len()], [11, 12]);
+        assert_eq!(selected(&[Part::Kill, Part::Migrate, Part::Kill], false), [Part::Migrate, Part::Kill]);
+        assert_eq!([selected(&[], false).len(), selected(&[], true).len()], [11, 12]);
         for part in Part::all() {
             assert_eq!(serde_json::to_string(&part).unwrap(), format!("\"{}\"", part.id()));
         }

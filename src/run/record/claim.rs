@@ -15,7 +15,7 @@ use crate::run::{audit, ticker};
 const CLAIM: &str = include_str!("claim.sh");
 
 /// How often a lock is renewed.
-pub const EVERY: Duration = Duration::from_secs(30);
+pub const RENEWAL_INTERVAL: Duration = Duration::from_secs(30);
 
 /// What a run needs to claim both nodes.
 pub struct Claim {
@@ -73,7 +73,7 @@ impl Claim {
 
     /// The lock command for one node. `what` is `claim`, `seize`, `renew` or `release`. The command exits with code 7
     /// if another run holds the lock.
-    pub fn order(&self, what: &str, at: At) -> Cmd {
+    pub fn lock_command(&self, what: &str, at: At) -> Cmd {
         let (dead, doing) = (DEAD_AFTER.to_string(), self.doing.lock().map(|text| text.clone()).unwrap_or_default());
         Cmd::write_sh(CLAIM, [what, &self.owner, &self.who, &dead, &self.records[at], &doing])
             .timeout(Duration::from_secs(60))
@@ -81,7 +81,8 @@ impl Claim {
 
     /// Takes the locks by force. The run that held them stops at its next renewal. Ignores a node that can't be locked.
     pub fn seize(&self) {
-        let results = At::both(|at| (self.gone != Some(at)).then(|| self.pair.at(at).exec(&self.order("seize", at))));
+        let results =
+            At::both(|at| (self.gone != Some(at)).then(|| self.pair.at(at).exec(&self.lock_command("seize", at))));
         self.taken.store(results.iter().flatten().flatten().any(Output::ok), Ordering::SeqCst);
         self.announce();
     }
@@ -92,7 +93,7 @@ impl Claim {
         audit::begin_changes(nodes.filter(|node| node.transport.is_connected()));
     }
 
-    fn alone(&self) -> MutexGuard<'_, ()> {
+    fn exclusive(&self) -> MutexGuard<'_, ()> {
         self.busy.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -107,7 +108,7 @@ impl Claim {
         At::both(|at| {
             let node = self.pair.at(at);
             (self.gone != Some(at) && node.transport.is_connected())
-                .then(|| node.exec(&self.order(what, at)).ok())
+                .then(|| node.exec(&self.lock_command(what, at)).ok())
                 .flatten()
         })
     }
@@ -117,7 +118,8 @@ impl Claim {
     /// # Errors
     /// A [`Failure`] with exit code 7 when another run is working there, 5 when a node can't be reached.
     pub fn take(&self) -> Result<(), Failure> {
-        let results = At::both(|at| (self.gone != Some(at)).then(|| self.pair.at(at).exec(&self.order("claim", at))));
+        let results =
+            At::both(|at| (self.gone != Some(at)).then(|| self.pair.at(at).exec(&self.lock_command("claim", at))));
         self.taken.store(true, Ordering::SeqCst);
         for (at, result) in At::BOTH.into_iter().zip(results) {
             let Some(result) = result else { continue };
@@ -157,7 +159,7 @@ impl Claim {
 
     /// Like [`Claim::during`], but does not release the locks.
     pub fn renewed_during<T>(&self, cancel: &Cancel, work: impl FnOnce() -> T) -> Result<T, Failure> {
-        let done = ticker::during(EVERY, |_| self.renew(cancel), work);
+        let done = ticker::during(RENEWAL_INTERVAL, |_| self.renew(cancel), work);
         if self.lost.load(Ordering::SeqCst) {
             let what =
                 "another run has taken over the nodes: a shutdown, or any run after this one gave no sign of life"
@@ -169,7 +171,7 @@ impl Claim {
 
     /// Renews the locks, if they are held. If another run has taken a lock, this run is interrupted.
     pub fn renew(&self, cancel: &Cancel) {
-        let _alone = self.alone();
+        let _alone = self.exclusive();
         // If a node does not answer right now (a reboot), its lock is not lost.
         let lost = |output: &Output| output.code == 7;
         if self.taken.load(Ordering::SeqCst) && self.where_connected("renew").iter().flatten().any(lost) {
@@ -180,7 +182,7 @@ impl Claim {
 
     /// Releases the locks. On a node that can't be reached the lock expires.
     pub fn release(&self) {
-        let _alone = self.alone();
+        let _alone = self.exclusive();
         if self.taken.swap(false, Ordering::SeqCst) {
             self.where_connected("release");
         }

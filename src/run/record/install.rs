@@ -13,7 +13,7 @@ use super::NodeRecord;
 use crate::answers::Answers;
 use crate::answers::design::Design;
 use crate::node::At;
-use crate::plan::action::Memory;
+use crate::plan::action::JournalFacts;
 use crate::plan::secrets::Secrets;
 use crate::random;
 use crate::run::state;
@@ -45,7 +45,7 @@ pub struct Install {
 impl Install {
     /// Loads the install of a state folder, if it has one.
     pub fn load(state: &Path) -> Result<Option<Self>> {
-        state::kept(
+        state::load_json(
             state,
             FILE,
             "choose an empty state folder with --state-dir, and it is recreated from the records on the nodes",
@@ -73,7 +73,7 @@ impl Install {
     pub fn renew(state: &Path) -> Result<()> {
         Secrets::forget(state)?;
         let Some(own) = Self::load(state)? else { return Ok(()) };
-        own.with_id(random::hex::<16>()?).keep(state)
+        own.with_id(random::hex::<16>()?).save(state)
     }
 
     /// Loads or creates the install of a state folder, adds what the nodes have recorded, and saves it.
@@ -81,34 +81,34 @@ impl Install {
     ///
     /// # Errors
     /// A [`Failure`](crate::run::failure::Failure) when these are not the nodes of this pair; see [`super::judge`].
-    pub fn settle(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<(Self, Vec<String>)> {
+    pub fn load_or_create(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<(Self, Vec<String>)> {
         let own = Self::load_for(state, records)?;
         let id = own.as_ref().map(|own| own.id.as_str());
         let owner = own.as_ref().map(|own| own.owner(state)).unwrap_or_default();
-        let verdict = super::judge(answers, records, id, &owner)?;
+        let verdict = super::evaluate(answers, records, id, &owner)?;
         let mut install = match own {
             Some(own) => own,
             None => Self::new(verdict.adopt)?,
         };
-        install.learn(records);
+        install.merge_records(records);
         install.design = Some(answers.design());
         // The keys in the state folder belong to the pair that the folder was last used for.
         if Self::load(state)?.is_some_and(|last| last.id != install.id) {
             Secrets::forget(state)?;
         }
-        install.keep(state)?;
+        install.save(state)?;
         Ok((install, verdict.notes))
     }
 
     /// What is known about the install, for a read-only command. Saves nothing, and ignores the records of nodes that
     /// belong to another pair.
-    pub fn known(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<Self> {
+    pub fn load_read_only(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<Self> {
         let own = Self::load_for(state, records)?;
         let id = own.as_ref().map(|own| own.id.as_str());
-        let theirs = super::of_this_pair(answers, records, id).is_ok();
+        let theirs = super::check_membership(answers, records, id).is_ok();
         let mut install = own.unwrap_or_default();
         if theirs {
-            install.learn(records);
+            install.merge_records(records);
         }
         Ok(install)
     }
@@ -119,7 +119,7 @@ impl Install {
     /// When these are the nodes of another pair, or the state folder can't be read.
     pub fn verified(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<Self> {
         let own = Self::load_for(state, records)?;
-        super::of_this_pair(answers, records, own.as_ref().map(|own| own.id.as_str()))?;
+        super::check_membership(answers, records, own.as_ref().map(|own| own.id.as_str()))?;
         Ok(own.unwrap_or_default())
     }
 
@@ -146,7 +146,7 @@ impl Install {
     }
 
     /// Copies the UUIDs that the nodes have recorded, and preserves those that the nodes have lost.
-    pub fn learn(&mut self, records: &[NodeRecord; 2]) {
+    pub fn merge_records(&mut self, records: &[NodeRecord; 2]) {
         for at in At::BOTH {
             let (own, peer) = (&records[at], &records[at.peer()]);
             if let Some(uuid) = own.drbd.as_ref().or(peer.peer.as_ref()) {
@@ -159,12 +159,12 @@ impl Install {
     }
 
     /// What actions may know about the install.
-    pub fn memory(&self) -> Memory {
-        Memory { drbd: self.drbd.clone(), ocfs2: self.ocfs2.clone(), ..Memory::default() }
+    pub fn memory(&self) -> JournalFacts {
+        JournalFacts { drbd: self.drbd.clone(), ocfs2: self.ocfs2.clone(), ..JournalFacts::default() }
     }
 
     /// Saves the install in a state folder, atomically.
-    pub fn keep(&self, state: &Path) -> Result<()> {
-        state::keep(state, FILE, self)
+    pub fn save(&self, state: &Path) -> Result<()> {
+        state::save_json(state, FILE, self)
     }
 }

@@ -12,7 +12,7 @@ fn node_record(install: &str, node: &str, more: &str) -> NodeRecord {
 }
 
 fn judged(records: &[NodeRecord; 2], own: Option<&str>) -> Result<Verdict, Failure> {
-    judge(&mapping::tutorial(), records, own, "me")
+    evaluate(&mapping::tutorial(), records, own, "me")
 }
 
 #[test]
@@ -78,11 +78,11 @@ fn a_lock_names_its_owner_and_expires_by_the_nodes_own_uptime() {
 fn the_state_folder_keeps_what_the_nodes_have_lost() {
     let state = tempfile::tempdir().expect("a folder");
     let mut install = Install::new(Some("i1".to_owned())).expect("made");
-    install.learn(&[node_record("i1", "node1", "drbd.made aa\ndrbd.peer bb\nocfs2.made cc\n"), record("")]);
-    install.keep(state.path()).expect("kept");
+    install.merge_records(&[node_record("i1", "node1", "drbd.made aa\ndrbd.peer bb\nocfs2.made cc\n"), record("")]);
+    install.save(state.path()).expect("kept");
     let mut again = Install::load(state.path()).expect("read").expect("there");
     assert_eq!(again, install);
-    again.learn(&[record(""), record("")]);
+    again.merge_records(&[record(""), record("")]);
     assert_eq!(again.memory().drbd, [Some("aa".to_owned()), Some("bb".to_owned())]);
     assert_eq!(again.memory().ocfs2.as_deref(), Some("cc"));
 }

@@ -20,7 +20,7 @@ use crate::run::failure::{Failure, unreachable};
 use crate::{exit, folder};
 
 /// Callback that reports what was done.
-type Tell<'a> = &'a (dyn Fn(String) -> Result<()> + Sync);
+type ReportFn<'a> = &'a (dyn Fn(String) -> Result<()> + Sync);
 
 impl Setup {
     /// Whether [`Setup::commit`] would write anything.
@@ -46,20 +46,20 @@ impl Setup {
 
     /// Whether a node was found to lack revisions.
     pub fn has_to_catch_up(&self) -> bool {
-        self.config.as_ref().is_some_and(|config| config.known().is_behind)
+        self.config.as_ref().is_some_and(|config| config.last_seen().is_behind)
     }
 
     /// Copies missing revisions to the node that is behind. Returns what both nodes stored before the copy.
     ///
     /// # Errors
     /// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
-    pub fn catch_up(&self, pair: &Pair, tell: Tell<'_>) -> Result<Store> {
+    pub fn catch_up(&self, pair: &Pair, tell: ReportFn<'_>) -> Result<Store> {
         let (store, lost) = Store::read(pair, &self.answers.cluster, false);
         if let Some((at, lost)) = At::BOTH.into_iter().find_map(|at| Some((at, lost[at].as_ref()?))) {
             return Err(unreachable(&pair.at(at).name, lost).into());
         }
         store.catch_up(pair)?.map(tell).transpose()?;
-        self.config.iter().for_each(|config| config.known().is_behind = false);
+        self.config.iter().for_each(|config| config.last_seen().is_behind = false);
         Ok(store)
     }
 
@@ -69,7 +69,7 @@ impl Setup {
     /// # Errors
     /// A [`Failure`] if the nodes disagree (exit code 4) or don't respond (5), or another run has changed the
     /// configuration in the meantime (7).
-    pub fn commit(&self, pair: &Pair, keys: Option<&Secrets>, command: &str, tell: Tell<'_>) -> Result<()> {
+    pub fn commit(&self, pair: &Pair, keys: Option<&Secrets>, command: &str, tell: ReportFn<'_>) -> Result<()> {
         let Some(config) = &self.config else { return Ok(()) };
         let store = self.catch_up(pair, tell)?;
         if let Some(conflict) = store.conflict() {
@@ -88,7 +88,7 @@ impl Setup {
             store::add(pair, &revision)?;
             let keepers = if pair.absent().is_some() { "the node keeps" } else { "both nodes keep" };
             tell(format!("{keepers} the configuration as revision {}", revision.number()))?;
-            config.known().head = Some(revision);
+            config.last_seen().head = Some(revision);
         }
         self.note_seen()
     }
@@ -98,7 +98,7 @@ impl Setup {
     ///
     /// # Errors
     /// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
-    pub fn forget_replaced_secrets(&self, pair: &Pair, tell: Tell<'_>) -> Result<()> {
+    pub fn forget_replaced_secrets(&self, pair: &Pair, tell: ReportFn<'_>) -> Result<()> {
         if self.config.as_ref().and_then(Config::head).is_none_or(|head| head.content.parent.is_none()) {
             return Ok(());
         }
@@ -114,7 +114,7 @@ impl Setup {
 
     /// If the answers file contains all settings of the pair's latest revision, records that in the state folder.
     pub fn note_seen(&self) -> Result<()> {
-        let Some(known) = self.config.as_ref().map(Config::known) else { return Ok(()) };
+        let Some(known) = self.config.as_ref().map(Config::last_seen) else { return Ok(()) };
         match (&known.file, &known.head) {
             (Some((version, own)), Some(head)) if head.document().settings().changes(&own.settings()).is_empty() => {
                 proposal::note_seen(&self.state, version.clone(), head)
@@ -131,7 +131,7 @@ impl Setup {
         if let Some(head) = &head {
             // Comments and logins differ between workstations. Ignore such differences, or each workstation would store
             // a new revision in turn.
-            let is_author = match (&config.known().file, &head.content.file) {
+            let is_author = match (&config.last_seen().file, &head.content.file) {
                 (Some((own, _)), theirs) => theirs.as_ref().is_some_and(|theirs| own.follows(theirs)),
                 (None, _) => true,
             };
@@ -160,7 +160,7 @@ impl Setup {
     }
 
     fn overrides(&self) -> Result<BTreeMap<String, String>> {
-        let (steps, templates) = (&self.places.steps_dir, &self.places.templates_dir);
+        let (steps, templates) = (&self.global_options.steps_dir, &self.global_options.templates_dir);
         let mut all = BTreeMap::new();
         for (kind, dir, extension) in
             [("steps", steps, "yaml"), ("steps", steps, "sh"), ("templates", templates, "tera")]
@@ -175,12 +175,12 @@ impl Setup {
 impl Config {
     /// Whether the answers differ from the content of the answers file.
     pub fn changes_file(&self) -> bool {
-        self.known().file.as_ref().is_some_and(|(_, own)| own.text != self.document.text)
+        self.last_seen().file.as_ref().is_some_and(|(_, own)| own.text != self.document.text)
     }
 
     /// Updates the answers file. Returns the file's version if the file then matches the answers.
-    fn write_file(&self, tell: Tell<'_>) -> Result<Option<FileVersion>> {
-        let (Some(path), Some((version, own))) = (self.source.file(), self.known().file.clone()) else {
+    fn write_file(&self, tell: ReportFn<'_>) -> Result<Option<FileVersion>> {
+        let (Some(path), Some((version, own))) = (self.source.file(), self.last_seen().file.clone()) else {
             return Ok(None);
         };
         if !self.changes_file() {
@@ -194,12 +194,12 @@ impl Config {
             return Ok(None);
         }
         let written =
-            if self.is_pairs() { export::write(path, &self.document, tell) } else { self.write_edit(path, tell) };
+            if self.is_from_pair() { export::write(path, &self.document, tell) } else { self.write_edit(path, tell) };
         match written {
             Ok(document) => {
                 tell(format!("updated {}", path.display()))?;
                 let version = FileVersion::of(path);
-                self.known().file = Some((version.clone(), document));
+                self.last_seen().file = Some((version.clone(), document));
                 Ok(Some(version))
             }
             // An install must work from a file that is read-only.
@@ -211,7 +211,7 @@ impl Config {
         }
     }
 
-    fn write_edit(&self, path: &Path, tell: Tell<'_>) -> Result<Document> {
+    fn write_edit(&self, path: &Path, tell: ReportFn<'_>) -> Result<Document> {
         for (name, text) in self.beside.iter().filter(|(name, _)| self.document.named.contains_key(name)) {
             let place = path.with_file_name(name);
             atomic::write(&place, text.as_bytes(), 0o600).with_context(|| format!("writing {}", place.display()))?;

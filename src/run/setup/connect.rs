@@ -6,29 +6,29 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 
 use super::Setup;
-use crate::answers::{NodeAnswers, Reach};
+use crate::answers::{Connection, NodeAnswers};
 use crate::features::witness::transport::WithWitness;
 use crate::node::absent::Absent;
 use crate::node::fallback::Fallback;
 use crate::node::local::Local;
 use crate::node::ssh::Ssh;
 use crate::node::target::Target;
-use crate::node::{At, Cmd, Connect, Lost, Node, Pair, ReadOnly, Transport, host_key};
+use crate::node::{At, Cmd, Connect, Node, Pair, ReadOnly, Transport, TransportError, host_key};
 use crate::run::config::Source;
 use crate::run::failure::unreachable;
 use crate::run::state;
 
 /// How long to wait before retrying a node that did not respond.
-const STILL_LOST: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// A connection, or why there is none.
-pub(super) type Attempt = Result<Arc<dyn Transport>, Lost>;
+pub(super) type Attempt = Result<Arc<dyn Transport>, TransportError>;
 
 /// For each node, an earlier connection attempt and its time.
 #[derive(Default)]
-pub struct Opened([Mutex<Option<(Instant, Attempt)>>; 2]);
+pub struct CachedConnections([Mutex<Option<(Instant, Attempt)>>; 2]);
 
-impl std::fmt::Debug for Opened {
+impl std::fmt::Debug for CachedConnections {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Opened")
     }
@@ -40,7 +40,7 @@ impl Setup {
     /// # Errors
     /// A [`Failure`](crate::run::failure::Failure) with exit code 5 when a host key is not the expected one.
     pub fn connect(&self, may_write: bool) -> Result<Pair> {
-        let ways = self.ways()?;
+        let ways = self.transports()?;
         for (node, way) in self.answers.nodes.iter().zip(&ways) {
             way.as_ref().map_err(|lost| unreachable(&node.name, lost))?;
         }
@@ -52,16 +52,16 @@ impl Setup {
     ///
     /// # Errors
     /// When the state folder can't be created.
-    pub fn connect_what_answers(&self) -> Result<Pair> {
-        self.connect_even_one(false)
+    pub fn connect_available_read_only(&self) -> Result<Pair> {
+        self.connect_available(false)
     }
 
-    /// Like [`Setup::connect_what_answers`], with connections that may write.
+    /// Like [`Setup::connect_available_read_only`], with connections that may write.
     ///
     /// # Errors
     /// When the state folder can't be created.
-    pub fn connect_even_one(&self, may_write: bool) -> Result<Pair> {
-        Ok(self.pair(&self.ways()?, may_write))
+    pub fn connect_available(&self, may_write: bool) -> Result<Pair> {
+        Ok(self.pair(&self.transports()?, may_write))
     }
 
     /// Connections in which the peer stands in for the `lost` node, which is not contacted.
@@ -70,14 +70,15 @@ impl Setup {
     /// When the state folder can't be created.
     pub fn connect_without(&self, lost: At, may_write: bool) -> Result<Pair> {
         state::make(&self.state)?;
-        let ways = At::BOTH.map(|at| if at == lost { Ok(Arc::new(Absent("it is down")) as _) } else { self.way(at) });
+        let ways =
+            At::BOTH.map(|at| if at == lost { Ok(Arc::new(Absent("it is down")) as _) } else { self.transport_to(at) });
         Ok(self.pair(&ways, may_write))
     }
 
-    fn ways(&self) -> Result<[Attempt; 2]> {
+    fn transports(&self) -> Result<[Attempt; 2]> {
         // The state folder contains the list of known host keys.
         state::make(&self.state)?;
-        Ok(At::both(|at| self.way(at)))
+        Ok(At::both(|at| self.transport_to(at)))
     }
 
     fn pair(&self, ways: &[Attempt; 2], may_write: bool) -> Pair {
@@ -102,31 +103,31 @@ impl Setup {
     }
 
     /// Like [`Setup::target`], for any machine.
-    pub fn target_of(&self, reach: &Reach) -> Option<Target> {
-        let target = self.places.target(reach, self.state.join("known_hosts"))?;
+    pub fn target_of(&self, reach: &Connection) -> Option<Target> {
+        let target = self.global_options.target(reach, self.state.join("known_hosts"))?;
         Some(Target {
             connect_timeout: Duration::from_secs(self.answers.connect_timeout()),
-            pace: self.answers.pace().try_into().unwrap_or(1),
+            pace: self.answers.timeout_factor().try_into().unwrap_or(1),
             clock_rate: self.answers.clock_rate(),
             ..target
         })
     }
 
     /// The connection to a node, or the reason why there is none.
-    fn way(&self, at: At) -> Attempt {
+    fn transport_to(&self, at: At) -> Attempt {
         let node = &self.answers.nodes[at];
         if node.later {
             return Ok(Arc::new(Absent("it has not joined yet")));
         }
         match self.opened.0[at].lock().unwrap_or_else(PoisonError::into_inner).take() {
             Some((_, Ok(transport))) => Ok(transport),
-            Some((when, Err(lost))) if when.elapsed() < STILL_LOST => Err(lost),
+            Some((when, Err(lost))) if when.elapsed() < RETRY_DELAY => Err(lost),
             _ => self.open_node(node),
         }
     }
 
     fn open_node(&self, node: &NodeAnswers) -> Attempt {
-        let connect = |reach: &Reach| -> Connect {
+        let connect = |reach: &Connection| -> Connect {
             let (target, host_key) = (self.target_of(reach), node.host_key.clone());
             Box::new(move || open(target.clone(), host_key.as_deref()))
         };
@@ -148,12 +149,12 @@ impl Setup {
     ///
     /// # Errors
     /// When the state folder can't be created.
-    pub fn refusing(&self, node: &NodeAnswers) -> Result<Option<Target>> {
+    pub fn target_rejecting_key(&self, node: &NodeAnswers) -> Result<Option<Target>> {
         state::make(&self.state)?;
         for target in [Some(&node.ssh), node.initial_ssh.as_ref()].into_iter().filter_map(|it| self.target_of(it?)) {
             match open(Some(target.clone()), node.host_key.as_deref()).and_then(|it| it.exec(&Cmd::read(["true"]))) {
-                Err(Lost::Auth(_)) => return Ok(Some(target)),
-                Err(Lost::Unreachable(_) | Lost::HostKey(_)) => {}
+                Err(TransportError::Auth(_)) => return Ok(Some(target)),
+                Err(TransportError::Unreachable(_) | TransportError::HostKey(_)) => {}
                 _ => break,
             }
         }
@@ -162,8 +163,8 @@ impl Setup {
 
     /// Queries the nodes before the main command runs. The main command then reuses the connections, and does not wait
     /// for a dead node again. `look` also returns the error for each node that did not respond.
-    pub(super) fn look_first<T>(&self, look: impl FnOnce(&Pair) -> (T, [Option<Lost>; 2])) -> Result<T> {
-        let ways = self.ways()?;
+    pub(super) fn query_first<T>(&self, look: impl FnOnce(&Pair) -> (T, [Option<TransportError>; 2])) -> Result<T> {
+        let ways = self.transports()?;
         let (found, lost) = look(&self.pair(&ways, false));
         for (at, (way, lost)) in At::BOTH.into_iter().zip(ways.into_iter().zip(lost)) {
             self.reuse(at, lost.map_or(way, Err));
@@ -185,7 +186,7 @@ impl Setup {
 /// Opens a connection that may write. A `target` of `None` means this machine.
 pub(super) fn open(target: Option<Target>, host_key: Option<&str>) -> Attempt {
     let Some(target) = target else { return Ok(Arc::new(Local::new().sudo(!rustix::process::geteuid().is_root()))) };
-    host_key::settle(&target, host_key)?;
+    host_key::ensure_known(&target, host_key)?;
     Ok(Arc::new(Ssh::new(target)))
 }
 

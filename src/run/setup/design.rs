@@ -10,7 +10,7 @@ use anyhow::Result;
 use super::{GlobalOptions, Setup};
 use crate::answers::design::Design;
 use crate::answers::load::{self, LoadError, Loaded};
-use crate::answers::settings::{Named, Settings};
+use crate::answers::settings::{ReferencedContent, Settings};
 use crate::run::config::Config;
 use crate::run::config::store::Store;
 use crate::run::record::Install;
@@ -28,9 +28,14 @@ impl Config {
     /// The file says where the nodes are, so it has to be loaded first, although it may be valid only with the nodes'
     /// design. With `nodes_follow`, any design that makes the file valid is accepted until [`Setup::with_design_of`]
     /// finds the right design.
-    pub(super) fn load_file(&mut self, places: &GlobalOptions, nodes_follow: bool) -> Result<Loaded, LoadError> {
-        let settings = Settings::of(&self.document.text, &Named::new());
-        let state = settings.get("cluster").and_then(|it| state::folder(places.state_dir.as_deref(), &it.written).ok());
+    pub(super) fn load_file(
+        &mut self,
+        global_options: &GlobalOptions,
+        nodes_follow: bool,
+    ) -> Result<Loaded, LoadError> {
+        let settings = Settings::of(&self.document.text, &ReferencedContent::new());
+        let state =
+            settings.get("cluster").and_then(|it| state::folder(global_options.state_dir.as_deref(), &it.written).ok());
         self.installed = state.as_deref().and_then(remembered);
         self.load_as(self.installed).or_else(|error| {
             let mut designs = Design::ALL.into_iter().filter(|_| nodes_follow);
@@ -41,7 +46,14 @@ impl Config {
     }
 
     fn load_as(&self, installed: Option<Design>) -> Result<Loaded, LoadError> {
-        load::named(&self.document.text, self.source.name(), self.secrets, &Named::new(), self.is_open, installed)
+        load::with_references(
+            &self.document.text,
+            self.source.name(),
+            self.secrets,
+            &ReferencedContent::new(),
+            self.is_open,
+            installed,
+        )
     }
 
     fn depends_on_the_pair(&self) -> bool {
@@ -73,7 +85,7 @@ impl Setup {
             self.config = Some(config);
             return Ok(self);
         }
-        let mut next = Self::configured(config.load_as(installed)?, config, self.places.clone())?;
+        let mut next = Self::configured(config.load_as(installed)?, config, self.global_options.clone())?;
         next.take_connections(&mut self);
         Ok(next)
     }

@@ -10,13 +10,13 @@ use super::fetch::Fetched;
 use super::{GlobalOptions, Setup};
 use crate::answers::document::{Document, read_named};
 use crate::answers::load::{self, Secrets};
-use crate::answers::settings::{Named, Setting, Settings};
-use crate::answers::{Reach, Secret};
+use crate::answers::settings::{ReferencedContent, Setting, Settings};
+use crate::answers::{Connection, Secret};
 use crate::node::At;
 use crate::run::config::proposal::Stale;
 use crate::run::config::revision::{FileVersion, Revision};
 use crate::run::config::store::Store;
-use crate::run::config::{Beside, Config, Known, Source};
+use crate::run::config::{CompanionFile, Config, LastSeen, Source};
 use crate::run::failure::{Failure, refused};
 use crate::run::{atomic, state};
 
@@ -45,8 +45,8 @@ impl Setup {
     /// # Errors
     /// When the answers are invalid (exit code 3), the file is stale or a node has no configuration (4), or no node
     /// named by `--host` responds (5).
-    pub fn open(source: &Source, places: GlobalOptions, secrets: Secrets, purpose: Purpose) -> Result<Self> {
-        Self::open_amended(source, places, secrets, purpose, &|text| Ok(text.to_owned()))
+    pub fn open(source: &Source, global_options: GlobalOptions, secrets: Secrets, purpose: Purpose) -> Result<Self> {
+        Self::open_amended(source, global_options, secrets, purpose, &|text| Ok(text.to_owned()))
     }
 
     /// Like [`Setup::open`], but first applies an edit, without which the answers may be invalid.
@@ -55,7 +55,7 @@ impl Setup {
     /// As [`Setup::open`].
     pub fn open_amended(
         source: &Source,
-        mut places: GlobalOptions,
+        mut global_options: GlobalOptions,
         secrets: Secrets,
         purpose: Purpose,
         amend: Amend<'_>,
@@ -64,7 +64,7 @@ impl Setup {
             source: source.clone(),
             document: Document::default(),
             notes: Vec::new(),
-            options: places.options(source),
+            options: global_options.options(source),
             stale: None,
             logins: None,
             secrets,
@@ -72,34 +72,37 @@ impl Setup {
             installed: None,
             beside: Vec::new(),
             read_ahead: [None, None],
-            known: Arc::new(Mutex::new(Known::default())),
+            known: Arc::new(Mutex::new(LastSeen::default())),
         };
         let first = match source {
             Source::File(path) => {
                 let version = FileVersion::of(path);
                 let (text, is_open) = load::read(path)?;
                 let base = atomic::folder(path);
-                config.known().file = Some((version, Document::new(&text, |name| read_named(name, base))));
+                config.last_seen().file = Some((version, Document::new(&text, |name| read_named(name, base))));
                 config.document = Document::new(&amend(&text)?, |name| read_named(name, base));
                 config.is_open = is_open;
-                let loaded = config.load_file(&places, purpose != Purpose::Offline)?;
-                Self::configured(loaded, config, places.clone())?
+                let loaded = config.load_file(&global_options, purpose != Purpose::Offline)?;
+                Self::configured(loaded, config, global_options.clone())?
             }
             Source::Hosts(_) | Source::ThisNode => {
                 // A process started by a UPS monitor or a timer may have no HOME.
-                if *source == Source::ThisNode && state::folder(places.state_dir.as_deref(), "").is_err() {
-                    places.state_dir = std::env::home_dir().map(|home| home.join(".local/state/hapair"));
+                if *source == Source::ThisNode && state::folder(global_options.state_dir.as_deref(), "").is_err() {
+                    global_options.state_dir = std::env::home_dir().map(|home| home.join(".local/state/hapair"));
                 }
-                let fetched = Fetched::ask(if let Source::Hosts(logins) = source { logins } else { &[] }, &places)?;
+                let fetched =
+                    Fetched::ask(if let Source::Hosts(logins) = source { logins } else { &[] }, &global_options)?;
                 let head = fetched.head.clone();
-                places.lab = places.lab.or(head.content.lab);
+                global_options.lab = global_options.lab.or(head.content.lab);
                 config.document = head.document();
                 config.installed = Some(head.design());
                 let Document { text, named } = &config.document;
-                let stored = load::named(text, source.name(), Secrets::Leave, named, false, config.installed)?;
+                let stored =
+                    load::with_references(text, source.name(), Secrets::Leave, named, false, config.installed)?;
                 config.logins = Some(fetched.logins(&stored.answers)?);
-                config.known().head = Some(head.clone());
-                let mut setup = config.load(&amend(&config.document.text)?, with_overrides(places.clone(), &head)?)?;
+                config.last_seen().head = Some(head.clone());
+                let mut setup =
+                    config.load(&amend(&config.document.text)?, with_overrides(global_options.clone(), &head)?)?;
                 let ahead = fetched.hand_to(&setup)?;
                 if let Some(config) = &mut setup.config {
                     config.read_ahead = ahead;
@@ -110,7 +113,7 @@ impl Setup {
         match purpose {
             Purpose::Offline | Purpose::Deferred => Ok(first),
             Purpose::AsWritten => first.with_known_design(),
-            Purpose::Propose | Purpose::Follow => first.consult(places, purpose, amend),
+            Purpose::Propose | Purpose::Follow => first.compare_with_nodes(global_options, purpose, amend),
         }
     }
 
@@ -119,12 +122,12 @@ impl Setup {
     /// # Errors
     /// As [`Setup::open`].
     pub fn compared(self, purpose: Purpose) -> Result<Self> {
-        let places = self.places.clone();
-        self.consult(places, purpose, &|text| Ok(text.to_owned()))
+        let global_options = self.global_options.clone();
+        self.compare_with_nodes(global_options, purpose, &|text| Ok(text.to_owned()))
     }
 
     /// Compares the answers with the last revision of the nodes.
-    fn consult(mut self, places: GlobalOptions, purpose: Purpose, amend: Amend<'_>) -> Result<Self> {
+    fn compare_with_nodes(mut self, global_options: GlobalOptions, purpose: Purpose, amend: Amend<'_>) -> Result<Self> {
         let store = self.read_store(false)?;
         self = self.with_design_of(&store)?;
         let mut config = self.config()?.clone();
@@ -137,10 +140,10 @@ impl Setup {
             let name = &self.answers.nodes[at].name;
             format!("{name} lacks revision {} of the configuration; the next command that changes something copies it there", head.number())
         }));
-        let before = config.known().head.replace(head.clone());
-        config.known().is_behind = store.behind().is_some();
-        config.known().silent = store.silent();
-        let file = config.known().file.clone();
+        let before = config.last_seen().head.replace(head.clone());
+        config.last_seen().is_behind = store.behind().is_some();
+        config.last_seen().silent = store.unresponsive_node();
+        let file = config.last_seen().file.clone();
         let mut inherits = true;
         let takes_head = match file {
             None => {
@@ -158,7 +161,7 @@ impl Setup {
                     // If the nodes have become unreachable in the meantime, compare the file with the one known
                     // revision.
                     let history = if all.history().is_empty() { store.history() } else { all.history() };
-                    config.stale = Stale::judge(own.settings(), &version, &self.state, history).map(Arc::new);
+                    config.stale = Stale::evaluate(own.settings(), &version, &self.state, history).map(Arc::new);
                 }
                 if let Some(stale) = &config.stale {
                     if purpose == Purpose::Propose {
@@ -175,11 +178,13 @@ impl Setup {
                 config.stale.is_some()
             }
         };
-        let places = if inherits { with_overrides(places, &head)? } else { places };
+        let global_options = if inherits { with_overrides(global_options, &head)? } else { global_options };
         let mut next = if takes_head {
-            config.load(&amend(&config.document.text)?, places)?
-        } else if (&places.steps_dir, &places.templates_dir) != (&self.places.steps_dir, &self.places.templates_dir) {
-            config.load(&self.config()?.document.text, places)?
+            config.load(&amend(&config.document.text)?, global_options)?
+        } else if (&global_options.steps_dir, &global_options.templates_dir)
+            != (&self.global_options.steps_dir, &self.global_options.templates_dir)
+        {
+            config.load(&self.config()?.document.text, global_options)?
         } else {
             config.document = self.config()?.document.clone();
             self.config = Some(config);
@@ -194,7 +199,7 @@ impl Setup {
     /// # Errors
     /// When the state folder can't be created.
     pub fn read_store(&self, all: bool) -> Result<Store> {
-        self.look_first(|pair| Store::read(pair, &self.answers.cluster, all))
+        self.query_first(|pair| Store::read(pair, &self.answers.cluster, all))
     }
 
     /// The input from which the answers were built. Fails if a program generated the answers.
@@ -220,10 +225,10 @@ impl Setup {
     ///
     /// # Errors
     /// When the text is invalid (exit code 3).
-    pub fn edited(&self, text: &str, beside: Option<&Beside>) -> Result<Self> {
+    pub fn edited(&self, text: &str, beside: Option<&CompanionFile>) -> Result<Self> {
         let mut config = self.config()?.clone();
         config.beside.extend(beside.cloned());
-        let mut next = config.load(text, self.places.clone())?;
+        let mut next = config.load(text, self.global_options.clone())?;
         next.ignore.clone_from(&self.ignore);
         self.note_uploads(&next.answers)?;
         Ok(next)
@@ -246,18 +251,18 @@ impl Setup {
 
 impl Config {
     /// Builds the setup from `text` instead of this configuration's document.
-    fn load(&self, text: &str, places: GlobalOptions) -> Result<Setup> {
-        let mut kept = if self.is_pairs() { self.document.named.clone() } else { Named::new() };
-        let beside = |(name, text): &Beside| (name.clone(), Secret::new(text.trim_end_matches(['\r', '\n'])));
+    fn load(&self, text: &str, global_options: GlobalOptions) -> Result<Setup> {
+        let mut kept = if self.is_from_pair() { self.document.named.clone() } else { ReferencedContent::new() };
+        let beside = |(name, text): &CompanionFile| (name.clone(), Secret::new(text.trim_end_matches(['\r', '\n'])));
         kept.extend(self.beside.iter().map(beside));
         let (name, head) = (self.source.name(), self.head().map(|head| head.document().named).unwrap_or_default());
-        let mut loaded = if self.is_pairs() {
+        let mut loaded = if self.is_from_pair() {
             let settings = Settings::of(text, &kept);
             let typed: Vec<&str> =
                 settings.iter().filter_map(Setting::name).filter(|it| !kept.contains_key(*it)).collect();
             load::stored(text, name, self.secrets, &kept, &typed, self.installed)?
         } else {
-            load::named(text, name, self.secrets, &kept, false, self.installed)?
+            load::with_references(text, name, self.secrets, &kept, false, self.installed)?
         };
         let find = |it: &str| {
             kept.get(it).cloned().or_else(|| read_named(it, atomic::folder(name))).or_else(|| head.get(it).cloned())
@@ -272,24 +277,25 @@ impl Config {
         // `local` referred to the machine on which the answers were written.
         let was_local =
             |head: Revision| head.document().settings().get("witness.ssh").is_some_and(|it| it.written == "local");
-        if let Some(witness) = answers.witness.as_mut().filter(|it| it.ssh == Reach::Local && self.logins.is_some())
+        if let Some(witness) =
+            answers.witness.as_mut().filter(|it| it.ssh == Connection::Local && self.logins.is_some())
             && self.head().is_some_and(was_local)
         {
-            witness.ssh = Reach::Ssh { user: "root".to_owned(), host: witness.address.clone(), port: None };
+            witness.ssh = Connection::Ssh { user: "root".to_owned(), host: witness.address.clone(), port: None };
         }
-        if self.is_pairs() {
+        if self.is_from_pair() {
             loaded.from_environment.clear();
         }
-        Setup::configured(loaded, Self { document: Document::new(text, find), ..self.clone() }, places)
+        Setup::configured(loaded, Self { document: Document::new(text, find), ..self.clone() }, global_options)
     }
 }
 
 /// Points the options at the pair's stored steps and templates, unless the command line names other folders.
-fn with_overrides(mut places: GlobalOptions, head: &Revision) -> Result<GlobalOptions> {
+fn with_overrides(mut global_options: GlobalOptions, head: &Revision) -> Result<GlobalOptions> {
     if head.content.overrides.is_empty() {
-        return Ok(places);
+        return Ok(global_options);
     }
-    let state = state::folder(places.state_dir.as_deref(), &head.content.cluster)?;
+    let state = state::folder(global_options.state_dir.as_deref(), &head.content.cluster)?;
     let folder = state.join("overrides").join(&head.name);
     for (name, text) in &head.content.overrides {
         ensure!(Path::new(name).components().all(|it| matches!(it, Component::Normal(_))), "{name} is no file name");
@@ -300,7 +306,7 @@ fn with_overrides(mut places: GlobalOptions, head: &Revision) -> Result<GlobalOp
         }
     }
     let own = |kind: &str| Some(folder.join(kind)).filter(|path: &PathBuf| path.is_dir());
-    places.steps_dir = places.steps_dir.or_else(|| own("steps"));
-    places.templates_dir = places.templates_dir.or_else(|| own("templates"));
-    Ok(places)
+    global_options.steps_dir = global_options.steps_dir.or_else(|| own("steps"));
+    global_options.templates_dir = global_options.templates_dir.or_else(|| own("templates"));
+    Ok(global_options)
 }

@@ -29,7 +29,7 @@ fn local_files(answers: &Answers) -> Vec<(&str, &Origin)> {
 }
 
 impl Setup {
-    fn named_here(&self) -> BTreeSet<String> {
+    fn permitted_uploads(&self) -> BTreeSet<String> {
         let text = std::fs::read(self.state.join(NAMED)).unwrap_or_default();
         serde_json::from_slice(&text).unwrap_or_default()
     }
@@ -41,7 +41,7 @@ impl Setup {
         if added.is_empty() {
             return Ok(());
         }
-        let (mut named, path) = (self.named_here(), self.state.join(NAMED));
+        let (mut named, path) = (self.permitted_uploads(), self.state.join(NAMED));
         named.extend(added.iter().map(|(_, file)| file.path.clone()));
         state::make(&self.state)?;
         atomic::write(&path, &serde_json::to_vec(&named)?, 0o600).with_context(|| format!("writing {}", path.display()))
@@ -50,14 +50,16 @@ impl Setup {
     /// Makes the plan refuse to upload any file that was not named on this machine.
     pub(super) fn withhold_uploads(&self, mut plan: Plan) -> Plan {
         let Some(config) = self.config.as_ref().filter(|config| config.source != Source::ThisNode) else { return plan };
-        let has_pairs_steps = self.places.steps_dir.as_ref().is_some_and(|folder| folder.starts_with(&self.state));
-        if !config.is_pairs() && !has_pairs_steps {
+        let has_pairs_steps =
+            self.global_options.steps_dir.as_ref().is_some_and(|folder| folder.starts_with(&self.state));
+        if !config.is_from_pair() && !has_pairs_steps {
             return plan;
         }
-        let mut allowed = self.named_here();
+        let mut allowed = self.permitted_uploads();
         let files = local_files(&self.answers).into_iter().map(|(_, file)| file);
-        allowed
-            .extend(files.filter(|file| !config.is_pairs() || file.download.is_some()).map(|file| file.path.clone()));
+        allowed.extend(
+            files.filter(|file| !config.is_from_pair() || file.download.is_some()).map(|file| file.path.clone()),
+        );
         for action in
             plan.steps.iter_mut().flat_map(|step| &mut step.actions).flat_map(|it| &mut it.instances).flatten()
         {

@@ -4,14 +4,14 @@ use console::{measure_text_width, truncate_str};
 
 use crate::change::{Progress, Risk};
 use crate::ui::report::bars::Row;
-use crate::ui::report::model::{Doing, Lane, Mark, Model, Said, Step};
+use crate::ui::report::model::{Activity, Lane, Mark, Model, PermanentOutput, Step};
 use crate::ui::report::style::{Style, Tone, columns};
 use crate::ui::report::words;
 
 /// The maximum number of remarks shown while a step runs.
 const REMARKS: usize = 3;
 /// Rows reserved for finished steps if the screen is too small for the whole list.
-const OVER: usize = 5;
+const FINISHED_ROWS: usize = 5;
 
 /// The column in which the values of a failure's fields begin.
 const FIELD: usize = 13;
@@ -57,7 +57,7 @@ pub(super) fn frame(model: &Model, width: usize, height: usize, style: Style) ->
     }
     // The last finished steps should stay visible, too.
     let over = model.steps.iter().filter(|step| !matches!(step.mark, Mark::Waiting | Mark::Running)).count();
-    let room = rows.saturating_sub(lines.len() + footer + over.min(OVER));
+    let room = rows.saturating_sub(lines.len() + footer + over.min(FINISHED_ROWS));
     let pending: Vec<&Step> = model.pending().collect();
     let shown = if pending.len() <= room { pending.len() } else { room.saturating_sub(1) };
     lines.extend(pending[..shown].iter().map(|step| step_row(model, step, width, style).into()));
@@ -105,7 +105,7 @@ fn footer_row(model: &Model, width: usize, style: Style) -> String {
 /// One line for each node, or a single line while both nodes do something together. A progress bar follows below if the
 /// progress is known.
 fn lanes(model: &Model, width: usize, style: Style) -> Vec<Row> {
-    let idle = |lane: &Lane| lane.doing == Doing::Nothing;
+    let idle = |lane: &Lane| lane.doing == Activity::Nothing;
     let all_idle = model.lanes.iter().all(idle);
     if all_idle && idle(&model.both) && model.step().is_none() {
         return Vec::new();
@@ -121,8 +121,8 @@ fn lanes(model: &Model, width: usize, style: Style) -> Vec<Row> {
     let pad = model.lanes.iter().map(|lane| measure_text_width(&lane.label)).fold(4, usize::max).min(wide);
     let mut lines = Vec::new();
     for (label, lane) in shown {
-        let (tone, mut text) = doing(lane, style);
-        let runs = !matches!(lane.doing, Doing::Nothing | Doing::Done(_));
+        let (tone, mut text) = activity_text(lane, style);
+        let runs = !matches!(lane.doing, Activity::Nothing | Activity::Done(_));
         let seconds = model.now.saturating_sub(lane.since).as_secs();
         let right = if runs && seconds > 0 { words::seconds(seconds) } else { String::new() };
         let label = truncate_str(label, pad, "");
@@ -131,17 +131,17 @@ fn lanes(model: &Model, width: usize, style: Style) -> Vec<Row> {
         let mut below = None;
         // The progress, and the seconds since it was reported.
         let standing = match &lane.doing {
-            Doing::Waiting { progress: Some(progress), heard, .. } => {
+            Activity::Waiting { progress: Some(progress), heard, .. } => {
                 Some((progress.clone(), model.now.saturating_sub(*heard).as_secs()))
             }
             // A rebooting node reports nothing itself.
-            Doing::Waiting { progress: None, .. } | Doing::Rebooting => {
+            Activity::Waiting { progress: None, .. } | Activity::Rebooting => {
                 model.reboot(lane).map(|progress| (progress, 0))
             }
             _ => None,
         };
         if let Some((progress, age)) = standing {
-            let so_far = so_far(&progress, age, width.saturating_sub(blank.len()));
+            let so_far = progress_layout(&progress, age, width.saturating_sub(blank.len()));
             if let Some(over) = so_far.over {
                 text = format!("{text}: {over}");
             }
@@ -166,20 +166,20 @@ fn gauge(indent: &str, percent: f64, cells: usize, text: &str, width: usize, sty
     Row { before: format!("{indent}{colour}"), gauge: Some((percent, cells)), after: format!("{reset}{text}") }
 }
 
-fn doing(lane: &Lane, style: Style) -> (Tone, String) {
+fn activity_text(lane: &Lane, style: Style) -> (Tone, String) {
     match &lane.doing {
-        Doing::Nothing => (Tone::Faint, "checking".to_owned()),
-        Doing::Changing { summary, risk: Risk::None } => (Tone::Plain, summary.clone()),
-        Doing::Changing { summary, risk } => ((*risk).into(), format!("{summary} [{}]", words::risk(*risk))),
-        Doing::Command(command) => (Tone::Plain, format!("$ {command}")),
-        Doing::Rebooting => (Tone::Warning, "rebooting".to_owned()),
-        Doing::Waiting { what, .. } => (Tone::Plain, format!("waiting for {what}")),
-        Doing::Done(title) => (Tone::Faint, format!("{} {title}", if style.unicode { '✔' } else { '+' })),
+        Activity::Nothing => (Tone::Faint, "checking".to_owned()),
+        Activity::Changing { summary, risk: Risk::None } => (Tone::Plain, summary.clone()),
+        Activity::Changing { summary, risk } => ((*risk).into(), format!("{summary} [{}]", words::risk(*risk))),
+        Activity::Command(command) => (Tone::Plain, format!("$ {command}")),
+        Activity::Rebooting => (Tone::Warning, "rebooting".to_owned()),
+        Activity::Waiting { what, .. } => (Tone::Plain, format!("waiting for {what}")),
+        Activity::Done(title) => (Tone::Faint, format!("{} {title}", if style.unicode { '✔' } else { '+' })),
     }
 }
 
 /// The progress of a wait, fitted into the available width.
-struct SoFar {
+struct ProgressLayout {
     bar: usize,
     text: String,
     /// The rate or stage, if it did not fit beside the bar.
@@ -189,11 +189,11 @@ struct SoFar {
 /// Lays out percentage, remaining time and rate beside the bar, as far as they fit. They have this priority because
 /// users first want to know when the wait will end. `age` is the number of seconds since the last report, and is
 /// subtracted from the remaining time.
-fn so_far(progress: &Progress, age: u64, room: usize) -> SoFar {
-    let left = progress.eta_seconds.map(|eta| words::left(eta.saturating_sub(age)));
-    let detail = Some(words::tidy(progress.detail.trim())).filter(|detail| !detail.is_empty());
+fn progress_layout(progress: &Progress, age: u64, room: usize) -> ProgressLayout {
+    let left = progress.eta_seconds.map(|eta| words::time_left(eta.saturating_sub(age)));
+    let detail = Some(words::sanitize_line(progress.detail.trim())).filter(|detail| !detail.is_empty());
     let Some(percent) = words::percent(progress) else {
-        return SoFar { bar: 0, text: left.unwrap_or_default(), over: detail };
+        return ProgressLayout { bar: 0, text: left.unwrap_or_default(), over: detail };
     };
     // The bar's width does not depend on the text beside it, or the bar would jump every second.
     let mut bar = (room * 3 / 8).clamp(6, 40);
@@ -205,33 +205,33 @@ fn so_far(progress: &Progress, age: u64, room: usize) -> SoFar {
             (bar, text) = (bar.min(fits), longer);
         }
     }
-    let Some(detail) = detail else { return SoFar { bar, text, over: None } };
+    let Some(detail) = detail else { return ProgressLayout { bar, text, over: None } };
     let longer = format!("{text}  {detail}");
     if bar + 2 + measure_text_width(&longer) <= room {
-        SoFar { bar, text: longer, over: None }
+        ProgressLayout { bar, text: longer, over: None }
     } else {
-        SoFar { bar, text, over: Some(detail) }
+        ProgressLayout { bar, text, over: Some(detail) }
     }
 }
 
 /// Renders the permanent output as lines.
-pub(super) fn stays(model: &Model, said: &[Said], width: usize, style: Style) -> Vec<String> {
+pub(super) fn permanent_lines(model: &Model, said: &[PermanentOutput], width: usize, style: Style) -> Vec<String> {
     let width = columns(width);
     let mut lines = Vec::new();
     for said in said {
         match said {
-            Said::Step(index) => {
+            PermanentOutput::Step(index) => {
                 let Some(step) = model.steps.get(*index) else { continue };
                 lines.push(step_row(model, step, width, style));
                 for (tone, text) in &step.remarks {
                     lines.extend(style.wrap(*tone, text, 7, 2, width));
                 }
             }
-            Said::Text(tone, text) => lines.extend(style.wrap(*tone, text, 0, 2, width)),
-            Said::Field(text) => lines.extend(style.wrap(Tone::Plain, text, 0, FIELD, width)),
-            Said::Verbatim(tone, text) => lines.push(style.paint(*tone, &style.clean(text))),
-            Said::Times => lines.extend(times(model, width, style)),
-            Said::Gap => lines.push(String::new()),
+            PermanentOutput::Text(tone, text) => lines.extend(style.wrap(*tone, text, 0, 2, width)),
+            PermanentOutput::Field(text) => lines.extend(style.wrap(Tone::Plain, text, 0, FIELD, width)),
+            PermanentOutput::Verbatim(tone, text) => lines.push(style.paint(*tone, &style.clean(text))),
+            PermanentOutput::Times => lines.extend(times(model, width, style)),
+            PermanentOutput::Gap => lines.push(String::new()),
         }
     }
     lines

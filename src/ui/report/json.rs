@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::run::event::{Event, Sink};
-use crate::ui::report::words::harmless_json;
+use crate::ui::report::words::sanitize_json;
 
 /// Writes every event as one line of JSON, with the time in UTC.
 pub struct Json {
@@ -39,7 +39,7 @@ impl Sink for Json {
         // In one write, so that a reader never sees half a line. A reader that is gone (a broken pipe) is no reason
         // to stop a run.
         if let Ok(line) = serde_json::to_string(&Stamped { time, event }) {
-            let line = harmless_json(&line) + "\n";
+            let line = sanitize_json(&line) + "\n";
             let _ = self.out.write_all(line.as_bytes()).and_then(|()| self.out.flush());
         }
         Ok(())
@@ -50,7 +50,7 @@ impl Sink for Json {
 mod tests {
     #![allow(clippy::unwrap_used)]
 
-    use super::super::writers::{Closed, Kept};
+    use super::super::writers::{Closed, SharedBuffer};
     use super::*;
     use crate::change::{Change, Risk};
     use crate::run::failure::Failure;
@@ -72,7 +72,7 @@ mod tests {
 
     #[test]
     fn one_object_per_line() {
-        let kept = Kept::default();
+        let kept = SharedBuffer::default();
         let mut json = Json::new(Box::new(kept.clone()), || Timestamp::UNIX_EPOCH);
         json.event(&Event::ActionStarting {
             step: "hosts".to_owned(),

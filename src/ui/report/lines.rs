@@ -1,6 +1,6 @@
 //! Turns an event into plain lines.
 
-use super::words::{self, count, done, duration, progress, replaced, risk, tidy};
+use super::words::{self, count, done, duration, progress, replaced, risk, sanitize_line};
 use crate::run::event::Event;
 use crate::ui::report::drilled;
 
@@ -52,7 +52,7 @@ pub(super) fn lines(event: &Event, context: &Context) -> Vec<String> {
                 lines.push(context.at(node.as_deref(), step, &sentence));
                 lines.extend(diff);
             }
-            return lines.iter().map(|line| tidy(line)).collect();
+            return lines.iter().map(|line| sanitize_line(line)).collect();
         }
         Event::Command { node, command } => context.at(Some(node), &context.step, &format!("$ {command}")),
         Event::CommandRuns { node, seconds } => {
@@ -74,18 +74,18 @@ pub(super) fn lines(event: &Event, context: &Context) -> Vec<String> {
         }
         Event::Failed(failure) => {
             let text = format!("failed: {failure}");
-            return text.lines().map(tidy).collect();
+            return text.lines().map(sanitize_line).collect();
         }
         Event::Interrupted { step, resume } => format!("interrupted in step {step}; continue with: {resume}"),
-        Event::Measured(outcome) => return drilled::lines(outcome).iter().map(|line| tidy(line)).collect(),
+        Event::Measured(outcome) => return drilled::lines(outcome).iter().map(|line| sanitize_line(line)).collect(),
         Event::DrillDone { passed, seconds, parts, report } => {
-            let lines = drilled::ended(*passed, parts, report.as_ref()).into_iter().map(|line| tidy(&line));
+            let lines = drilled::ended(*passed, parts, report.as_ref()).into_iter().map(|line| sanitize_line(&line));
             return std::iter::once(format!("Drill finished after {}.", duration(*seconds))).chain(lines).collect();
         }
         Event::RunDone { changed, seconds, summary } => {
-            let summary = summary.iter().flat_map(|text| text.split('\n')).map(tidy);
+            let summary = summary.iter().flat_map(|text| text.split('\n')).map(sanitize_line);
             return std::iter::once(done(*changed, *seconds)).chain(summary).collect();
         }
     };
-    vec![tidy(&line)]
+    vec![sanitize_line(&line)]
 }

@@ -37,7 +37,7 @@ pub(super) struct Step {
 
 /// What a node is doing at the moment.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) enum Doing {
+pub(super) enum Activity {
     #[default]
     Nothing,
     Changing {
@@ -59,7 +59,7 @@ pub(super) enum Doing {
 pub(super) struct Lane {
     /// The node's name; empty for both.
     pub(super) label: String,
-    pub(super) doing: Doing,
+    pub(super) doing: Activity,
     pub(super) since: Duration,
     /// When the node's current reboot started; `None` if the node is not rebooting.
     pub(super) reboots: Option<Duration>,
@@ -73,7 +73,7 @@ impl Lane {
 
 /// Permanent output, which is printed once and never redrawn.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Said {
+pub(super) enum PermanentOutput {
     /// A finished step, by its index, with its remarks.
     Step(usize),
     /// A sentence, wrapped between words.
@@ -118,7 +118,7 @@ impl Model {
     }
 
     /// Applies an event that happened at `now`. Returns the output that stays on the screen.
-    pub(super) fn apply(&mut self, event: &Event, now: Duration) -> Vec<Said> {
+    pub(super) fn apply(&mut self, event: &Event, now: Duration) -> Vec<PermanentOutput> {
         self.now = now;
         match event {
             Event::RunStarted { version, cluster, command, nodes, steps, .. } => {
@@ -133,11 +133,11 @@ impl Model {
                 }
                 let [first, second] = nodes;
                 let heading = format!("hapair {version}, {command}: cluster {cluster}, nodes {first} and {second}");
-                return vec![Said::Text(Tone::Strong, heading)];
+                return vec![PermanentOutput::Text(Tone::Strong, heading)];
             }
             Event::NodeReached { node, summary } => {
                 let pad = self.lanes.iter().map(|lane| lane.label.chars().count()).max().unwrap_or(0);
-                return vec![Said::Text(Tone::Plain, format!("{node:pad$}  {summary}"))];
+                return vec![PermanentOutput::Text(Tone::Plain, format!("{node:pad$}  {summary}"))];
             }
             Event::Note { text } => return self.remark(Tone::Warning, text.clone()),
             Event::StepStarted { step, title, number, takes, .. } => {
@@ -159,16 +159,16 @@ impl Model {
                     self.running = None;
                     self.set_idle();
                 }
-                return vec![Said::Step(index)];
+                return vec![PermanentOutput::Step(index)];
             }
             Event::ActionStarting { node, change, .. } => {
                 let summary = change.summary.clone();
-                self.set(node.as_deref(), Doing::Changing { summary, risk: change.risk }, now);
+                self.set(node.as_deref(), Activity::Changing { summary, risk: change.risk }, now);
                 // Print the message immediately, not when the step ends, so that it is seen before the old content is
                 // replaced.
                 let first = self.lanes.first().map_or("the first node", |lane| lane.label.as_str());
                 if let Some(sentence) = words::replaced_in_short(node.as_deref().unwrap_or(first), change) {
-                    return vec![Said::Text(Tone::Warning, sentence)];
+                    return vec![PermanentOutput::Text(Tone::Warning, sentence)];
                 }
                 if change.risk >= Risk::Reboots {
                     let node = node.as_deref().unwrap_or("both nodes");
@@ -176,17 +176,17 @@ impl Model {
                     return self.remark(change.risk.into(), text);
                 }
             }
-            Event::Command { node, command } => self.set(Some(node), Doing::Command(command.clone()), now),
+            Event::Command { node, command } => self.set(Some(node), Activity::Command(command.clone()), now),
             // The lane already shows the elapsed time.
             Event::CommandRuns { .. } => {}
             Event::Rebooting { node, .. } => {
-                self.set(Some(node), Doing::Rebooting, now);
+                self.set(Some(node), Activity::Rebooting, now);
                 self.lane(node).reboots = Some(now);
             }
             Event::Waiting { node, what, progress, seconds, .. } => {
                 let since = now.saturating_sub(Duration::from_secs(*seconds));
                 let (what, progress) = (what.clone(), progress.clone());
-                self.set(node.as_deref(), Doing::Waiting { what, progress, heard: now }, since);
+                self.set(node.as_deref(), Activity::Waiting { what, progress, heard: now }, since);
             }
             Event::ActionDone { node, title, .. } => self.done(node.as_deref(), title),
             Event::StepDone { step, changed, seconds } => {
@@ -200,9 +200,9 @@ impl Model {
                 let mut said = self.end(Mark::Interrupted);
                 let text = "Interrupted after the running action was finished. To continue:";
                 said.extend([
-                    Said::Gap,
-                    Said::Text(Tone::Warning, text.to_owned()),
-                    Said::Verbatim(Tone::Strong, format!("  {resume}")),
+                    PermanentOutput::Gap,
+                    PermanentOutput::Text(Tone::Warning, text.to_owned()),
+                    PermanentOutput::Verbatim(Tone::Strong, format!("  {resume}")),
                 ]);
                 return said;
             }
@@ -217,20 +217,21 @@ impl Model {
             Event::DrillDone { passed, seconds, parts, report } => {
                 let mut said = self.end(Mark::Waiting);
                 let tone = if *passed { Tone::Good } else { Tone::Bad };
-                said.push(Said::Gap);
-                said.push(Said::Text(tone, format!("Drill finished after {}.", words::duration(*seconds))));
+                said.push(PermanentOutput::Gap);
+                said.push(PermanentOutput::Text(tone, format!("Drill finished after {}.", words::duration(*seconds))));
                 let lines = drilled::ended(*passed, parts, report.as_ref());
-                said.extend(lines.into_iter().map(|line| Said::Verbatim(Tone::Plain, line)));
+                said.extend(lines.into_iter().map(|line| PermanentOutput::Verbatim(Tone::Plain, line)));
                 return said;
             }
             Event::RunDone { changed, seconds, summary } => {
                 let mut said = self.end(Mark::Waiting);
-                let done = Said::Text(Tone::Good, words::done(*changed, *seconds));
-                said.extend([Said::Gap, done, Said::Times, Said::Gap]);
+                let done = PermanentOutput::Text(Tone::Good, words::done(*changed, *seconds));
+                said.extend([PermanentOutput::Gap, done, PermanentOutput::Times, PermanentOutput::Gap]);
                 let summary = summary.iter().flat_map(|text| text.split('\n'));
                 // Indented lines are tables or commands.
                 said.extend(summary.map(|line| {
-                    let kind = if line.starts_with([' ', '\t']) { Said::Verbatim } else { Said::Text };
+                    let kind =
+                        if line.starts_with([' ', '\t']) { PermanentOutput::Verbatim } else { PermanentOutput::Text };
                     kind(Tone::Plain, line.to_owned())
                 }));
                 return said;
@@ -239,41 +240,41 @@ impl Model {
         Vec::new()
     }
 
-    fn failed(&mut self, failure: &Failure) -> Vec<Said> {
+    fn failed(&mut self, failure: &Failure) -> Vec<PermanentOutput> {
         let mut said = self.end(Mark::Failed);
         let left = self.pending().count();
         if left > 0 {
-            said.push(Said::Text(Tone::Faint, format!("       {} not started", words::count(left, "step"))));
+            said.push(PermanentOutput::Text(Tone::Faint, format!("       {} not started", words::count(left, "step"))));
         }
-        said.push(Said::Gap);
+        said.push(PermanentOutput::Gap);
         let text = failure.to_string();
         said.extend(text.lines().enumerate().map(|(index, line)| match index {
-            0 => Said::Text(Tone::Bad, format!("Failed: {line}")),
-            _ if line.starts_with("  next:") => Said::Field(line.to_owned()),
-            _ => Said::Verbatim(Tone::Plain, line.to_owned()),
+            0 => PermanentOutput::Text(Tone::Bad, format!("Failed: {line}")),
+            _ if line.starts_with("  next:") => PermanentOutput::Field(line.to_owned()),
+            _ => PermanentOutput::Verbatim(Tone::Plain, line.to_owned()),
         }));
         said
     }
 
     /// Adds a message: below the running step, or printed at once if no step runs.
-    fn remark(&mut self, tone: Tone, text: String) -> Vec<Said> {
+    fn remark(&mut self, tone: Tone, text: String) -> Vec<PermanentOutput> {
         match self.running.and_then(|index| self.steps.get_mut(index)) {
             Some(step) => {
                 step.remarks.push((tone, text));
                 Vec::new()
             }
-            None => vec![Said::Text(tone, text)],
+            None => vec![PermanentOutput::Text(tone, text)],
         }
     }
 
-    fn end(&mut self, mark: Mark) -> Vec<Said> {
+    fn end(&mut self, mark: Mark) -> Vec<PermanentOutput> {
         self.active = false;
         self.end_step(mark, None)
     }
 
     /// Ends the running step, if there is one. `seconds` is the duration that the engine measured; the default is the
     /// model's own measurement.
-    fn end_step(&mut self, mark: Mark, seconds: Option<f64>) -> Vec<Said> {
+    fn end_step(&mut self, mark: Mark, seconds: Option<f64>) -> Vec<PermanentOutput> {
         self.set_idle();
         let Some(index) = self.running.take() else { return Vec::new() };
         let now = self.now;
@@ -281,7 +282,7 @@ impl Model {
         step.mark = mark;
         step.seconds = seconds.unwrap_or_else(|| now.saturating_sub(step.since).as_secs_f64());
         // A step that neither finished nor failed still has to run, so it is not shown as finished.
-        if mark == Mark::Waiting { Vec::new() } else { vec![Said::Step(index)] }
+        if mark == Mark::Waiting { Vec::new() } else { vec![PermanentOutput::Step(index)] }
     }
 
     /// Progress of a node's reboot, estimated from its peer's; `None` if the peer has not rebooted yet or was faster.
@@ -299,11 +300,11 @@ impl Model {
     /// Marks both nodes as idle.
     fn set_idle(&mut self) {
         for lane in self.lanes.iter_mut().chain([&mut self.both]) {
-            (lane.doing, lane.reboots) = (Doing::Nothing, None);
+            (lane.doing, lane.reboots) = (Activity::Nothing, None);
         }
     }
 
-    fn set(&mut self, node: Option<&str>, doing: Doing, since: Duration) {
+    fn set(&mut self, node: Option<&str>, doing: Activity, since: Duration) {
         let lane = match node {
             // An action on both nodes replaces each node's own activity.
             None => {
@@ -317,7 +318,7 @@ impl Model {
 
     fn done(&mut self, node: Option<&str>, title: &str) {
         let now = self.now;
-        let done = Doing::Done(title.to_owned());
+        let done = Activity::Done(title.to_owned());
         if let Some(name) = node {
             self.set(node, done, now);
             if let Some(since) = self.lane(name).reboots.take() {
@@ -325,7 +326,7 @@ impl Model {
             }
             return;
         }
-        self.both.doing = Doing::Nothing;
+        self.both.doing = Activity::Nothing;
         for lane in &mut self.lanes {
             (lane.doing, lane.since) = (done.clone(), now);
         }

@@ -46,7 +46,7 @@ impl Plain {
         }
     }
 
-    fn say(&mut self, lines: impl IntoIterator<Item = String>) {
+    fn print(&mut self, lines: impl IntoIterator<Item = String>) {
         let time = (self.clock)();
         let text: String = lines
             .into_iter()
@@ -102,7 +102,7 @@ impl Sink for Plain {
             let times = self.times.iter().map(|(step, time)| format!("  {step:wide$}  {time}"));
             lines.splice(1..1, times.collect::<Vec<_>>());
         }
-        self.say(lines);
+        self.print(lines);
         Ok(())
     }
 }
@@ -111,14 +111,14 @@ impl Sink for Plain {
 mod tests {
     #![allow(clippy::unwrap_used)]
 
-    use super::super::writers::Kept;
+    use super::super::writers::SharedBuffer;
     use super::*;
     use crate::change::{Change, Progress, Risk};
     use crate::run::event::StepName;
     use crate::run::failure::Failure;
 
-    fn told(events: &[Event]) -> String {
-        let kept = Kept::default();
+    fn output_of(events: &[Event]) -> String {
+        let kept = SharedBuffer::default();
         let mut plain = Plain::new(Box::new(kept.clone()), || "17:03:12".to_owned());
         for event in events {
             plain.event(event).unwrap();
@@ -147,7 +147,7 @@ mod tests {
         let node = || Some(text("alpha1"));
         let done =
             Event::RunDone { changed: 1, seconds: 75.0, summary: vec![text("It is up.\n"), text("  crm_mon -1")] };
-        let said = told(&[
+        let said = output_of(&[
             Event::RunStarted {
                 version: text("0.1.0"),
                 cluster: text("web"),
@@ -207,7 +207,7 @@ mod tests {
     fn a_wait_is_reported_every_15_seconds_or_10_percent() {
         let mut events: Vec<Event> = (0..40).map(|second| waiting(Some("beta"), second, None)).collect();
         events.extend((0..=30u32).map(|percent| waiting(None, u64::from(percent / 10), Some(f64::from(percent)))));
-        let said = told(&events);
+        let said = output_of(&events);
         let expected = "\
 [17:03:12] beta  drbd-sync: waiting for both UpToDate, 0 s
 [17:03:12] beta  drbd-sync: waiting for both UpToDate, 15 s
@@ -224,7 +224,7 @@ mod tests {
     fn a_replaced_file_is_shown_as_a_diff() {
         let change =
             Change::new("change /etc/hosts").diff("--- /etc/hosts\n+++ /etc/hosts\n@@ -1 +1 @@\n-\u{1b}[2Jold\n+new\n");
-        let said = told(&[Event::ActionStarting {
+        let said = output_of(&[Event::ActionStarting {
             step: "hosts".to_owned(),
             action: "1-host-names".to_owned(),
             node: Some("beta".to_owned()),
@@ -247,7 +247,7 @@ mod tests {
     fn the_copy_of_a_file_for_both_is_on_the_first_node() {
         let path = "/drbd0/xen/vm01/vm01.cfg";
         let change = Change::new("change").diff(format!("--- {path}\n+++ {path}\n@@ -1 +1 @@\n-old\n+new\n"));
-        let said = told(&[
+        let said = output_of(&[
             Event::RunStarted {
                 version: "0.1.0".to_owned(),
                 cluster: "web".to_owned(),
@@ -274,7 +274,7 @@ mod tests {
 
     #[test]
     fn a_failure_in_full() {
-        let said = told(&[Event::Failed(Failure {
+        let said = output_of(&[Event::Failed(Failure {
             exit: 1,
             step: Some("mkfs".to_owned()),
             action: None,

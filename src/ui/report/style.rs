@@ -43,7 +43,7 @@ pub struct Style {
 
 impl Style {
     /// The style for this process, determined by `NO_COLOR`, `TERM` and the locale.
-    pub fn here() -> Self {
+    pub fn detect() -> Self {
         let term = std::env::var("TERM").unwrap_or_default();
         let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
         let locale = locale(|name| std::env::var(name).ok());
@@ -69,7 +69,7 @@ impl Style {
 
     /// Reduces a text to one line that is safe to show, with only characters that the terminal can display.
     pub(crate) fn clean(self, text: &str) -> String {
-        let text = words::tidy(text);
+        let text = words::sanitize_line(text);
         if self.unicode || text.is_ascii() {
             return text;
         }

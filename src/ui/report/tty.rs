@@ -16,7 +16,7 @@ use console::Term;
 use crate::run::event::{Event, Sink};
 use crate::terminal;
 use crate::ui::report::bars::Bars;
-use crate::ui::report::frame::{frame, stays};
+use crate::ui::report::frame::{frame, permanent_lines};
 use crate::ui::report::model::Model;
 use crate::ui::report::style::Style;
 
@@ -48,7 +48,7 @@ struct Screen {
 impl Tty {
     /// Draws on stderr.
     pub fn stderr() -> Self {
-        let tty = Self::new(Box::new(Term::stderr()), Box::new(terminal::size), Style::here());
+        let tty = Self::new(Box::new(Term::stderr()), Box::new(terminal::size), Style::detect());
         make_way_for_panics(&tty.screen);
         tty
     }
@@ -111,7 +111,7 @@ impl Sink for Tty {
         screen.paused = false;
         let now = screen.start.elapsed();
         let said = screen.model.apply(event, now);
-        let lines = stays(&screen.model, &said, (screen.size)().1, screen.style);
+        let lines = permanent_lines(&screen.model, &said, (screen.size)().1, screen.style);
         let over = matches!(
             event,
             Event::Failed(_) | Event::Interrupted { .. } | Event::RunDone { .. } | Event::DrillDone { .. }
@@ -160,7 +160,7 @@ mod tests {
 
     use console::measure_text_width;
 
-    use super::super::writers::{Closed, Kept};
+    use super::super::writers::{Closed, SharedBuffer};
     use super::*;
     use crate::run::event::StepName;
     use crate::run::failure::Failure;
@@ -194,7 +194,7 @@ mod tests {
 
     #[test]
     fn only_permanent_output_is_left_and_the_cursor_is_back() {
-        let kept = Kept::default();
+        let kept = SharedBuffer::default();
         let written = || kept.bytes();
         let mut tty = Tty::new(Box::new(kept.clone()), Box::new(|| (24, 80)), PLAIN);
         let [begin, step, done, end] = events();
@@ -218,7 +218,7 @@ mod tests {
 
     #[test]
     fn the_cursor_is_back_after_a_run_without_a_final_event() {
-        let kept = Kept::default();
+        let kept = SharedBuffer::default();
         let mut tty = Tty::new(Box::new(kept.clone()), Box::new(|| (24, 80)), PLAIN);
         for event in &events()[..2] {
             tty.event(event).unwrap();
@@ -232,7 +232,7 @@ mod tests {
     #[test]
     fn a_window_that_is_resized_shows_the_picture_once() {
         let some = |size: u16| std::num::NonZeroU16::new(size).unwrap();
-        let (kept, size) = (Kept::default(), Arc::new(Mutex::new((24, 80))));
+        let (kept, size) = (SharedBuffer::default(), Arc::new(Mutex::new((24, 80))));
         let asked = Arc::clone(&size);
         let mut tty = Tty::new(Box::new(kept.clone()), Box::new(move || *asked.lock().unwrap()), PLAIN);
         for event in &events()[..2] {
@@ -259,7 +259,7 @@ mod tests {
 
     #[test]
     fn other_output_is_not_overwritten() {
-        let kept = Kept::default();
+        let kept = SharedBuffer::default();
         let mut tty = Tty::new(Box::new(kept.clone()), Box::new(|| (24, 80)), PLAIN);
         for event in &events()[..2] {
             tty.event(event).unwrap();
@@ -274,7 +274,7 @@ mod tests {
 
     #[test]
     fn many_events_do_not_cause_many_redraws() {
-        let kept = Kept::default();
+        let kept = SharedBuffer::default();
         let mut tty = Tty::new(Box::new(kept.clone()), Box::new(|| (24, 80)), PLAIN);
         for event in &events()[..2] {
             tty.event(event).unwrap();

@@ -38,13 +38,13 @@ pub fn progress(progress: &Progress) -> String {
     // Rounded down: 100 % appears only when it is really reached.
     let percent = percent(progress).map(|percent| format!("{:.0} %", percent.floor()));
     let detail = Some(progress.detail.trim().to_owned()).filter(|detail| !detail.is_empty());
-    let left = progress.eta_seconds.map(left);
+    let left = progress.eta_seconds.map(time_left);
     [percent, detail, left].into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
 /// Formats the remaining time: `2 min 10 s left`. Ten minutes or more are shown without seconds, since an estimate is
 /// not that exact.
-pub fn left(seconds: u64) -> String {
+pub fn time_left(seconds: u64) -> String {
     if (600..3600).contains(&seconds) {
         return format!("{} min left", seconds.div_ceil(60));
     }
@@ -116,28 +116,28 @@ pub fn done(changed: usize, seconds: f64) -> String {
 
 /// One line that is safe to show: output from a node may contain colours, cursor movements or line breaks, which could
 /// garble the screen or fake its contents.
-pub fn tidy(text: &str) -> String {
-    harmless(text.trim_end()).replace('\n', "\\n").replace('\t', " ")
+pub fn sanitize_line(text: &str) -> String {
+    sanitize(text.trim_end()).replace('\n', "\\n").replace('\t', " ")
 }
 
 /// Makes a text safe to show on a terminal. Line breaks and tabs are preserved.
-pub fn harmless(text: &str) -> String {
+pub fn sanitize(text: &str) -> String {
     let text = console::strip_ansi_codes(text);
     let kept = text.chars().filter(|character| *character != '\r');
     kept.map(|character| if is_unsafe(character) && !"\n\t".contains(character) { '?' } else { character }).collect()
 }
 
 /// Equivalent JSON that is safe to show: escapes the characters that JSON allows but that a terminal would obey.
-pub fn harmless_json(json: &str) -> String {
-    let mut harmless = String::with_capacity(json.len());
+pub fn sanitize_json(json: &str) -> String {
+    let mut escaped = String::with_capacity(json.len());
     for character in json.chars() {
         if character != '\n' && is_unsafe(character) {
-            harmless.push_str(&format!("\\u{:04x}", u32::from(character)));
+            escaped.push_str(&format!("\\u{:04x}", u32::from(character)));
         } else {
-            harmless.push(character);
+            escaped.push(character);
         }
     }
-    harmless
+    escaped
 }
 
 /// Whether a character is a control character or changes the writing direction, which can make one command look like another.
@@ -199,12 +199,12 @@ mod tests {
     #[test]
     fn nothing_from_a_node_moves_the_cursor() {
         let text = "\u{1b}[2J\u{1b}]0;title\u{7}-old\tline\r\n+\u{9b}2Jnew\u{8}\u{202e} \n";
-        assert_eq!(harmless(text), "-old\tline\n+new?? \n");
+        assert_eq!(sanitize(text), "-old\tline\n+new?? \n");
         let json = serde_json::to_string(text).expect("JSON");
         assert!(json.contains('\u{9b}'));
-        let shown = harmless_json(&json);
+        let shown = sanitize_json(&json);
         assert!(shown.is_ascii(), "{shown}");
         assert_eq!(serde_json::from_str::<String>(&shown).expect("JSON"), text);
-        assert_eq!(tidy("\u{1b}[31mred\u{1b}[0m\ta\r\nb\u{1b}]0;title\u{7}\u{8}\u{202e}x\n"), "red a\\nb??x");
+        assert_eq!(sanitize_line("\u{1b}[31mred\u{1b}[0m\ta\r\nb\u{1b}]0;title\u{7}\u{8}\u{202e}x\n"), "red a\\nb??x");
     }
 }

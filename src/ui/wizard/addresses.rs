@@ -8,8 +8,8 @@ use anyhow::Result;
 use super::draft::Draft;
 use super::hosts::NETWORK;
 use super::question::{Choice, Question, Values};
-use super::{Known, MACHINES, Wizard};
-use crate::answers::Reach;
+use super::{MACHINES, QuestionContext, Wizard};
+use crate::answers::Connection;
 use crate::answers::load::net;
 use crate::pair::facts::Facts;
 use crate::pair::facts::link::{Address, Link};
@@ -23,7 +23,7 @@ const CABLES: &str = "@cables";
 const CABLE: &str = "@cable";
 
 /// The facts as they will be once the addresses in the draft are configured.
-pub(super) fn foreseen(draft: &Draft, facts: &[Facts; 2]) -> [Facts; 2] {
+pub(super) fn facts_with_planned_addresses(draft: &Draft, facts: &[Facts; 2]) -> [Facts; 2] {
     let mut facts = facts.clone();
     for (n, facts) in facts.iter_mut().enumerate() {
         for index in 0..draft.count(&format!("nodes[{n}].interfaces")) {
@@ -39,7 +39,7 @@ pub(super) fn foreseen(draft: &Draft, facts: &[Facts; 2]) -> [Facts; 2] {
 }
 
 /// The next question about static addresses. Nothing is asked if the file already has the cluster's addresses.
-pub(super) fn addresses(known: &Known<'_>) -> Option<Question> {
+pub(super) fn addresses(known: &QuestionContext<'_>) -> Option<Question> {
     if known.draft.has("nodes[0].address") || !known.facts.iter().all(|facts| facts.setup.has_ifupdown) {
         return None;
     }
@@ -51,7 +51,7 @@ pub(super) fn addresses(known: &Known<'_>) -> Option<Question> {
 }
 
 /// Returns a function that builds the values for the next entry in a node's `interfaces`.
-fn item(known: &Known<'_>, n: usize) -> impl Fn(&str, String, Option<Ipv4Addr>) -> Values + use<> {
+fn item(known: &QuestionContext<'_>, n: usize) -> impl Fn(&str, String, Option<Ipv4Addr>) -> Values + use<> {
     let list = format!("nodes[{n}].interfaces");
     let path = format!("{list}[{}]", known.draft.count(&list));
     move |card: &str, cidr: String, gateway: Option<Ipv4Addr>| {
@@ -61,7 +61,7 @@ fn item(known: &Known<'_>, n: usize) -> impl Fn(&str, String, Option<Ipv4Addr>) 
     }
 }
 
-fn instead_of_lease(known: &Known<'_>, n: usize, link: &Link) -> Option<Question> {
+fn instead_of_lease(known: &QuestionContext<'_>, n: usize, link: &Link) -> Option<Question> {
     let [lease] = link.addresses[..] else { return None };
     if !link.dhcp || !["ethernet", "bond"].contains(&link.kind.as_str()) {
         return None;
@@ -72,7 +72,8 @@ fn instead_of_lease(known: &Known<'_>, n: usize, link: &Link) -> Option<Question
         Some("other") => return Some(other_address(known, n, link, lease)),
         Some(_) => return None,
     }
-    let is_here = known.draft.get(&format!("nodes[{n}].ssh")).is_some_and(|ssh| net::reach(&ssh) == Ok(Reach::Local));
+    let is_here =
+        known.draft.get(&format!("nodes[{n}].ssh")).is_some_and(|ssh| net::reach(&ssh) == Ok(Connection::Local));
     let other = if is_here {
         "another one; only at its console, since your SSH session would end"
     } else {
@@ -88,12 +89,12 @@ fn instead_of_lease(known: &Known<'_>, n: usize, link: &Link) -> Option<Question
     Some(Question::choose(note, NETWORK, text, choices).because(known.step("addresses", "nodes[].interfaces")))
 }
 
-fn other_address(known: &Known<'_>, n: usize, link: &Link, lease: Address) -> Question {
+fn other_address(known: &QuestionContext<'_>, n: usize, link: &Link, lease: Address) -> Question {
     let (item, card, gateway) = (item(known, n), link.name.clone(), link.gateway);
     let login = known.draft.get(&format!("nodes[{n}].ssh")).and_then(|ssh| net::reach(&ssh).ok());
     // A host name probably resolves to the leased address of the default route's interface.
     let goes_through = |host: &str| host.parse().map_or(link.default_route, |own: Ipv4Addr| own == lease.address);
-    let login = login.filter(|login| matches!(login, Reach::Ssh { host, .. } if goes_through(host)));
+    let login = login.filter(|login| matches!(login, Connection::Ssh { host, .. } if goes_through(host)));
     let host_key = known.facts[n]
         .identity
         .host_keys
@@ -106,14 +107,14 @@ fn other_address(known: &Known<'_>, n: usize, link: &Link, lease: Address) -> Qu
     let check = move |typed: &str| {
         let cidr = if typed.contains('/') { typed.to_owned() } else { format!("{typed}/{}", lease.prefix) };
         let (address, _) = net::cidr(&cidr)?;
-        if !lease.reaches(address) {
+        if !lease.is_same_network(address) {
             return Err(format!("{address} is not in the network of {}/{}.", lease.address, lease.prefix));
         } else if address != lease.address && taken.contains(&address) {
             return Err(format!("{address} is in use, by the other machine or by the gateway."));
         }
         let mut values = item(&card, cidr, gateway);
-        if let Some(old @ Reach::Ssh { user, port, .. }) = login.as_ref().filter(|_| address != lease.address) {
-            let new = Reach::Ssh { user: user.clone(), host: address.to_string(), port: *port };
+        if let Some(old @ Connection::Ssh { user, port, .. }) = login.as_ref().filter(|_| address != lease.address) {
+            let new = Connection::Ssh { user: user.clone(), host: address.to_string(), port: *port };
             let keys = [
                 ("ssh", Some(new.to_string())),
                 ("initial_ssh", Some(old.to_string())),
@@ -134,14 +135,14 @@ fn other_address(known: &Known<'_>, n: usize, link: &Link, lease: Address) -> Qu
         .because(known.step("addresses", "nodes[].interfaces[].address"))
 }
 
-fn idle_cards(facts: &[Facts; 2]) -> [Vec<String>; 2] {
+fn idle_interfaces(facts: &[Facts; 2]) -> [Vec<String>; 2] {
     facts
         .each_ref()
         .map(|facts| facts.links.iter().filter(|link| link.is_idle()).map(|link| link.name.clone()).collect())
 }
 
-fn cable(known: &Known<'_>) -> Option<Question> {
-    let (draft, idle) = (known.draft, idle_cards(known.facts));
+fn cable(known: &QuestionContext<'_>) -> Option<Question> {
+    let (draft, idle) = (known.draft, idle_interfaces(known.facts));
     let why = |hint: &str| (hint.to_owned(), known.step("addresses", "nodes[].interfaces").1);
     if !draft.has(SEARCH) && idle.iter().all(|cards| !cards.is_empty()) {
         let text =
@@ -170,7 +171,7 @@ fn cable(known: &Known<'_>) -> Option<Question> {
     }
     let used: Vec<Address> =
         known.facts.iter().flat_map(|facts| &facts.links).flat_map(|link| link.addresses.clone()).collect();
-    let is_free = move |address: &Ipv4Addr| !used.iter().any(|own| own.reaches(*address));
+    let is_free = move |address: &Ipv4Addr| !used.iter().any(|own| own.is_same_network(*address));
     let usual = [[10, 77, 0, 1], [172, 27, 77, 1], [192, 168, 177, 1]].map(Ipv4Addr::from).into_iter().find(&is_free);
     let text = format!("Address of {} on that cable; {} gets the next", known.name(0), known.name(1));
     let items = [0, 1].map(|n| item(known, n));
@@ -190,7 +191,7 @@ fn cable(known: &Known<'_>) -> Option<Question> {
 }
 
 /// Offers to bond the chosen cable with a second cable of the same kind.
-fn bond(known: &Known<'_>) -> Option<Question> {
+fn bond(known: &QuestionContext<'_>) -> Option<Question> {
     let draft = known.draft;
     let (chosen, cables) =
         (draft.get(CABLE).filter(|_| !draft.has("@bond") && draft.count("bonds") == 0)?, draft.get(CABLES)?);
@@ -221,7 +222,7 @@ impl Wizard<'_> {
         let (true, Some(first), Some(second)) = (is_due, self.reach(MACHINES[0]), self.reach(MACHINES[1])) else {
             return Ok(true);
         };
-        let cards = idle_cards(facts);
+        let cards = idle_interfaces(facts);
         let why = match self.wait("looking for a cable", |machines| machines.find_cables([&first, &second], &cards))? {
             Ok(cables) if !cables.is_empty() => {
                 let lines = cables.iter().map(|cable| format!("{} {}\n", cable.cards.join(" "), cable.others));
@@ -234,7 +235,7 @@ impl Wizard<'_> {
             }
             Err(lost) => format!("A machine {lost}"),
         };
-        self.asker.say(Tone::Warning, &why);
+        self.asker.print(Tone::Warning, &why);
         self.back();
         Ok(false)
     }

@@ -26,7 +26,7 @@ pub trait Asker {
     fn ask(&mut self, question: &Question, judge: &dyn Fn(&Values) -> Result<(), String>) -> Result<Reply>;
 
     /// Prints a message that stays on the screen.
-    fn say(&mut self, tone: Tone, text: &str);
+    fn print(&mut self, tone: Tone, text: &str);
 
     /// Prints lines verbatim; they stay on the screen.
     fn show(&mut self, lines: &[String]);

@@ -5,8 +5,8 @@ use anyhow::Result;
 
 use super::machines::Protocol;
 use super::question::{Choice, Question, Values};
-use super::secret::{KEEP, Secret};
-use super::{Known, MACHINES, Wizard};
+use super::secret::{SECRET_STORAGE, Secret};
+use super::{MACHINES, QuestionContext, Wizard};
 use crate::answers::load::value;
 use crate::pair::facts::Facts;
 use crate::pair::fencing::redfish;
@@ -18,19 +18,19 @@ const PROBED: &str = "@bmc_probed";
 pub(super) const PART: &str = "Fencing";
 
 /// The explanation for a key in the section `fencing`.
-pub(super) fn why(known: &Known<'_>, key: &str) -> (String, String) {
+pub(super) fn why(known: &QuestionContext<'_>, key: &str) -> (String, String) {
     known.step("stonith", &format!("fencing.{key}"))
 }
 
 /// The path of a node's block under `fencing`: the node's name, or `node1` or `node2` if the file already uses that
 /// form.
-pub(super) fn block(known: &Known<'_>, n: usize) -> String {
+pub(super) fn block(known: &QuestionContext<'_>, n: usize) -> String {
     let plain = format!("fencing.node{}", n + 1);
     if known.draft.has(&plain) { plain } else { format!("fencing.{}", known.name(n)) }
 }
 
 /// Asks for the first BMC's address. IPMI is assumed until the BMC has been probed.
-pub(super) fn first_address(known: &Known<'_>) -> Question {
+pub(super) fn first_address(known: &QuestionContext<'_>) -> Question {
     let (key, text) = (format!("{}.address", block(known, 0)), format!("Address of the BMC of {}", known.name(0)));
     let id = key.clone();
     let check =
@@ -50,7 +50,7 @@ impl Wizard<'_> {
         if protocol == Protocol::Redfish {
             // Replace the answer that selected IPMI.
             self.back();
-            self.put(&redfish_question(&self.known(facts), &address))?;
+            self.ask_question(&redfish_question(&self.known(facts), &address))?;
             return Ok(false);
         }
         if protocol == Protocol::Unknown {
@@ -58,7 +58,7 @@ impl Wizard<'_> {
             let text = format!(
                 "{address} answers {node} neither by IPMI nor by Redfish. If the address is wrong, go back with Esc."
             );
-            self.asker.say(Tone::Warning, &text);
+            self.asker.print(Tone::Warning, &text);
         }
         self.draft = self.draft.with(&vec![(PROBED.to_owned(), "yes".to_owned())])?;
         Ok(true)
@@ -85,7 +85,7 @@ impl Wizard<'_> {
             if let Some(fingerprint) = self.wait(&what, |machines| machines.bmc_fingerprint(&peer, &address))? {
                 let text =
                     format!("From now on, only this certificate is accepted from {address}: SHA-256 {fingerprint}");
-                self.asker.say(Tone::Faint, &text);
+                self.asker.print(Tone::Faint, &text);
                 values.push((format!("{block}.{}", redfish::FINGERPRINT), fingerprint));
             }
             self.draft = self.draft.with(&values)?;
@@ -94,7 +94,7 @@ impl Wizard<'_> {
     }
 }
 
-fn redfish_question(known: &Known<'_>, address: &str) -> Question {
+fn redfish_question(known: &QuestionContext<'_>, address: &str) -> Question {
     let mut values: Values = [("fencing.method", "agent"), ("fencing.agent", redfish::AGENT), (PROBED, "yes")]
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
         .to_vec();
@@ -106,7 +106,7 @@ fn redfish_question(known: &Known<'_>, address: &str) -> Question {
 }
 
 /// The next question about a node's BMC. `address` and `user` are the names of the keys to set.
-pub(super) fn login(known: &Known<'_>, n: usize, [address, user]: [&str; 2]) -> Option<Question> {
+pub(super) fn login(known: &QuestionContext<'_>, n: usize, [address, user]: [&str; 2]) -> Option<Question> {
     let (block, name) = (block(known, n), known.name(n));
     let of = |key: &str| format!("{block}.{key}");
     if !known.draft.has(&of(address)) {
@@ -122,16 +122,16 @@ pub(super) fn login(known: &Known<'_>, n: usize, [address, user]: [&str; 2]) -> 
 }
 
 /// Asks where to store a BMC's password, then asks for the password.
-fn password(known: &Known<'_>, n: usize, path: String) -> Question {
+fn password(known: &QuestionContext<'_>, n: usize, path: String) -> Question {
     let why = why(known, "<node>.password");
-    if !known.draft.has(KEEP) {
+    if !known.draft.has(SECRET_STORAGE) {
         let choices = [
             ("in separate files next to the answers file, readable only by you (0600)", "file"),
             ("in environment variables that you set before each run", "env"),
             ("in the answers file, readable only by you (0600)", "clear"),
         ];
-        let choices = choices.map(|(label, value)| Choice::value(label, KEEP, value)).to_vec();
-        return Question::choose(KEEP, PART, "Where should the passwords be kept?", choices).because(why);
+        let choices = choices.map(|(label, value)| Choice::value(label, SECRET_STORAGE, value)).to_vec();
+        return Question::choose(SECRET_STORAGE, PART, "Where should the passwords be kept?", choices).because(why);
     }
     let check = |typed: &str| {
         value::line(typed).map_err(|why| format!("The password {why}"))?;

@@ -1,6 +1,6 @@
 //! Questions about the bridge through which the VMs reach the network.
 
-use super::Known;
+use super::QuestionContext;
 use super::question::{Choice, Question};
 use crate::pair::facts::link::Link;
 
@@ -8,11 +8,12 @@ const PART: &str = "Network";
 
 /// Pairs each interface of the first machine with the second machine's interface in the same network, or else with the
 /// same name.
-fn common<'a>(known: &Known<'a>) -> Vec<[&'a Link; 2]> {
+fn common<'a>(known: &QuestionContext<'a>) -> Vec<[&'a Link; 2]> {
     let [first, second] = known.facts.each_ref().map(|facts| &facts.links);
     let both = |link: &'a Link| {
-        let is_beside =
-            |other: &&Link| link.addresses.iter().any(|own| other.addresses.iter().any(|far| own.reaches(far.address)));
+        let is_beside = |other: &&Link| {
+            link.addresses.iter().any(|own| other.addresses.iter().any(|far| own.is_same_network(far.address)))
+        };
         let beside = second.iter().filter(|other| link.kind != "bridge" && other.kind != "bridge").find(is_beside);
         Some([link, beside.or_else(|| second.iter().find(|other| other.name == link.name))?])
     };
@@ -20,7 +21,7 @@ fn common<'a>(known: &Known<'a>) -> Vec<[&'a Link; 2]> {
 }
 
 /// The bridges that VMs can use, each with the interface that has the first machine's address in that network, if any.
-pub(super) fn available<'a>(known: &Known<'a>) -> Vec<(String, Option<&'a Link>)> {
+pub(super) fn available<'a>(known: &QuestionContext<'a>) -> Vec<(String, Option<&'a Link>)> {
     let existing = common(known).into_iter().filter(|links| links.iter().all(|link| link.kind == "bridge"));
     let mut bridges: Vec<_> = existing.map(|[link, _]| (link.name.clone(), Some(link))).collect();
     for number in 0..known.draft.count("networks") {
@@ -35,7 +36,7 @@ pub(super) fn available<'a>(known: &Known<'a>) -> Vec<(String, Option<&'a Link>)
 }
 
 /// Proposes a bridge for a new pair that has none.
-pub(super) fn bridge(known: &Known<'_>) -> Option<Question> {
+pub(super) fn bridge(known: &QuestionContext<'_>) -> Option<Question> {
     let draft = known.draft;
     if let Some(interface) =
         draft.get("networks[0].interface").filter(|_| draft.get("@bridge").as_deref() == Some("vlan"))
@@ -75,7 +76,7 @@ pub(super) fn bridge(known: &Known<'_>) -> Option<Question> {
         let route = if link.default_route { ", the default route" } else { "" };
         let label = format!("{name} on {} ({}{route})", cards(both), link.addresses[0].address);
         if link.dhcp || other.dhcp {
-            Choice::not(label, "it uses DHCP; give it a static address first")
+            Choice::disabled(label, "it uses DHCP; give it a static address first")
         } else {
             choice(label, both, "untagged")
         }
@@ -83,7 +84,7 @@ pub(super) fn bridge(known: &Known<'_>) -> Option<Question> {
     let mut choices: Vec<Choice> = links.iter().map(untagged).collect();
     let none = Choice::value("none for now: the VMs have no network", "@bridge", "none");
     // The default choice must not be the cluster's own link, or a VLAN that may not exist.
-    choices.insert(if choices[0].open() { choices.len() } else { 0 }, none);
+    choices.insert(if choices[0].is_enabled() { choices.len() } else { 0 }, none);
     choices.push(choice(format!("{name} in a VLAN on {}", cards(likely)), likely, "vlan"));
     let text = "Which bridge should hapair create for the virtual machines?";
     Some(Question::choose("networks[0].interface", PART, text, choices).because(known.step("network", "networks")))

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use super::question::Question;
-use super::{Known, bridges};
+use super::{QuestionContext, bridges};
 use crate::answers::load::{self, net, value};
 
 const PART: &str = "Virtual machines";
@@ -13,7 +13,7 @@ const PART: &str = "Virtual machines";
 const IMAGE: &str = "https://cloud.debian.org/images/cloud/trixie/latest/debian-13-generic-amd64.qcow2";
 
 /// Asks for the image of the VM with this number.
-pub(super) fn image(known: &Known<'_>, n: usize) -> Question {
+pub(super) fn image(known: &QuestionContext<'_>, n: usize) -> Question {
     let key = format!("vms[{n}].from");
     let id = key.clone();
     let check = move |typed: &str| Ok(vec![(key.clone(), existing(typed)?)]);
@@ -31,7 +31,7 @@ pub(super) fn existing(typed: &str) -> Result<String, String> {
 }
 
 /// The next question about the VM's login, asked once the VM has its bridge.
-pub(super) fn login(known: &Known<'_>, n: usize, name: &str) -> Option<Question> {
+pub(super) fn login(known: &QuestionContext<'_>, n: usize, name: &str) -> Option<Question> {
     let draft = known.draft;
     let of = |key: &str| format!("vms[{n}].cloud_init.{key}");
     let why = |key: &str| known.step("vms", &format!("vms[].{key}"));

@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use super::question::{Choice, Kind, Question, Values};
-use super::{Known, MACHINES, Wizard};
+use super::{MACHINES, QuestionContext, Wizard};
 use crate::answers::design::{Design, HYPERVISOR, LAYOUT};
 use crate::pair::drbd::dialect;
 
@@ -19,7 +19,7 @@ impl Wizard<'_> {
     }
 
     /// Writes the design of an installed pair into its answers file, so that it is neither asked for nor left to a default.
-    pub(super) fn take_design(&mut self) -> Result<()> {
+    pub(super) fn adopt_installed_design(&mut self) -> Result<()> {
         if let Some(design) = self.installed.filter(|_| !self.new) {
             let omitted = values(design).into_iter().filter(|(key, _)| !self.draft.has(key));
             self.draft = self.draft.with(&omitted.collect())?;
@@ -29,27 +29,27 @@ impl Wizard<'_> {
 }
 
 /// Whether the answers have keys that don't fit the default of `key`.
-pub(super) fn rules_out_default(known: &Known<'_>, key: &str) -> bool {
+pub(super) fn rules_out_default(known: &QuestionContext<'_>, key: &str) -> bool {
     known.draft.problems().iter().any(|problem| problem.missing && problem.path == key)
 }
 
 /// Asks how the VMs' disks are mirrored. The layout can't be changed later, so it is never left to the default.
-pub(super) fn layout(known: &Known<'_>) -> Option<Question> {
+pub(super) fn layout(known: &QuestionContext<'_>) -> Option<Question> {
     if known.draft.has(LAYOUT) {
         return None;
     }
     let label = "a mirror for each VM, written by one node at a time (recommended)";
     let other = known.facts.iter().find_map(|facts| facts.kernel.drbd.as_deref().filter(|it| dialect(it) != "8.4"));
     let own = match other {
-        Some(version) => Choice::not(label, format!("needs the DRBD of the kernel, and there is {version}")),
+        Some(version) => Choice::disabled(label, format!("needs the DRBD of the kernel, and there is {version}")),
         None if rules_out_default(known, LAYOUT) => {
-            Choice::not(label, "the answers file has keys that are only for OCFS2")
+            Choice::disabled(label, "the answers file has keys that are only for OCFS2")
         }
         None => Choice::value(label, LAYOUT, "drbd-per-vm"),
     };
     let shared = "one mirror for all, with the cluster file system OCFS2, written by both nodes";
     let mut choices = vec![own, Choice::value(shared, LAYOUT, "ocfs2")];
-    let mut default = choices.iter().position(Choice::open).unwrap_or_default();
+    let mut default = choices.iter().position(Choice::is_enabled).unwrap_or_default();
     if !known.draft.has(HYPERVISOR) {
         // The platform may support no other design, or the machines may already have the tutorial's design.
         if known.installed == Some(Design::TUTORIAL) {

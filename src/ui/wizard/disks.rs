@@ -1,44 +1,44 @@
 //! Questions about the devices that DRBD mirrors, chosen from the devices found. A device that contains data must be
 //! confirmed by its serial number.
 
-use super::Known;
-use super::question::{Choice, Question, Take, Values};
+use super::QuestionContext;
+use super::question::{Choice, ChoiceEffect, Question, Values};
 use crate::answers::Create;
-use crate::pair::device::{SMALLEST, bytes, names_one_disk};
+use crate::pair::device::{MIN_SIZE, bytes, is_unique_serial};
 use crate::pair::facts::disk::{Content, Disk, stable_path};
 use crate::pair::lvm::GROUP;
 
 const PART: &str = "Storage";
 
 /// Whether the draft says that each VM gets a mirror of its own.
-pub(super) fn mirrored(known: &Known<'_>) -> bool {
+pub(super) fn is_drbd_per_vm(known: &QuestionContext<'_>) -> bool {
     known.draft.get("storage.layout").as_deref() == Some("drbd-per-vm")
 }
 
 /// Asks for each node's device, for consent if the device contains data, and for the size if the device is to be
 /// created.
-pub(super) fn devices(known: &Known<'_>) -> Option<Question> {
+pub(super) fn devices(known: &QuestionContext<'_>) -> Option<Question> {
     for n in 0..known.draft.machines() {
         let path = format!("nodes[{n}].device");
         if !known.draft.has("storage.device")
             && !known.draft.has(&path)
             && !known.draft.has(&format!("nodes[{n}].volume_group"))
         {
-            let text = if mirrored(known) {
+            let text = if is_drbd_per_vm(known) {
                 format!("Which device of {} takes the disks of the virtual machines?", known.name(n))
             } else {
                 format!("Which device of {} is mirrored by DRBD?", known.name(n))
             };
             let choices = choices(known, n);
             let why = known.step("partition", "nodes[].device");
-            if choices.iter().any(Choice::open) {
+            if choices.iter().any(Choice::is_enabled) {
                 return Some(Question::choose(path, PART, text, choices).because(why));
             }
             let text =
                 format!("No free device was found on {}. Path of the device that DRBD should mirror", known.name(n));
             let reason = |choice: &Choice| match &choice.take {
-                Take::Not(why) => Some(format!("{}: {why}.", choice.label)),
-                Take::Values(_) => None,
+                ChoiceEffect::Disabled(why) => Some(format!("{}: {why}.", choice.label)),
+                ChoiceEffect::Values(_) => None,
             };
             let reasons: Vec<String> = choices.iter().filter_map(reason).collect();
             let hint = if reasons.is_empty() { why.0 } else { reasons.join(" ") };
@@ -64,12 +64,12 @@ pub(super) fn devices(known: &Known<'_>) -> Option<Question> {
 }
 
 /// Describes a disk: `sda, 500 GiB Samsung SSD 870, S/N S5Y1`.
-fn words(disk: &Disk) -> String {
+fn describe(disk: &Disk) -> String {
     let mut words = format!("{}, {}", disk.name, bytes(disk.bytes));
     if !disk.model.is_empty() {
         words.push_str(&format!(" {}", disk.model));
     }
-    if names_one_disk(&disk.serial) {
+    if is_unique_serial(&disk.serial) {
         words.push_str(&format!(", S/N {}", disk.serial));
     }
     words
@@ -83,15 +83,15 @@ fn obstacle(disk: &Disk, size: u64, uses: &[String]) -> Option<String> {
     if disk.read_only {
         return Some("write-protected".to_owned());
     }
-    (size < SMALLEST).then(|| format!("too small: DRBD needs {}", bytes(SMALLEST)))
+    (size < MIN_SIZE).then(|| format!("too small: DRBD needs {}", bytes(MIN_SIZE)))
 }
 
 /// The names that identify a disk in `erase`, the serial number first.
 fn names(disk: &Disk) -> Vec<String> {
-    std::iter::once(&disk.serial).filter(|serial| names_one_disk(serial)).chain(&disk.by_id).cloned().collect()
+    std::iter::once(&disk.serial).filter(|serial| is_unique_serial(serial)).chain(&disk.by_id).cloned().collect()
 }
 
-fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
+fn choices(known: &QuestionContext<'_>, n: usize) -> Vec<Choice> {
     let (mut free, mut held, mut not) = (Vec::new(), Vec::new(), Vec::new());
     // `is` is `there` for an existing device, and `made` for a device that will be created.
     let take = |device: String, is: &str| -> Values {
@@ -100,13 +100,13 @@ fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
     for disk in &known.facts[n].disks {
         let mut offer = |label: String, device: String, size: u64, content: &Content, uses: &[String]| {
             if let Some(why) = obstacle(disk, size, uses) {
-                return not.push(Choice::not(label, why));
+                return not.push(Choice::disabled(label, why));
             }
             let values = take(device, "there");
-            match content.words() {
+            match content.describe() {
                 None => free.push(Choice::values(format!("{label}, no data recognised on it"), values)),
                 Some(what) if names(disk).is_empty() => {
-                    not.push(Choice::not(
+                    not.push(Choice::disabled(
                         format!("{label}, holds {what}"),
                         "no serial to confirm it with: erase it by hand",
                     ));
@@ -116,7 +116,7 @@ fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
         };
         if disk.table.is_empty() {
             offer(
-                format!("{}: the whole disk", words(disk)),
+                format!("{}: the whole disk", describe(disk)),
                 stable_path(&disk.path(), &disk.by_id),
                 disk.bytes,
                 &disk.content,
@@ -126,29 +126,29 @@ fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
         }
         for part in disk.parts.iter().filter(|part| !part.extended) {
             let name = part.path.trim_start_matches("/dev/");
-            let label = format!("{name}, {} on {}", bytes(part.bytes), words(disk));
+            let label = format!("{name}, {} on {}", bytes(part.bytes), describe(disk));
             offer(label, stable_path(&part.path, &part.by_id), part.bytes, &part.content, &part.uses);
         }
         let number = disk.next_number();
         let logical = disk.table == "dos" && number > 4;
-        if disk.room() >= SMALLEST && !logical && !disk.read_only {
+        if disk.free_bytes() >= MIN_SIZE && !logical && !disk.read_only {
             let path = disk.partition_path(number);
             let device = disk.stable_partition_path(number);
             let label = format!(
                 "{}: free space, {}; {} will be created",
-                words(disk),
-                bytes(disk.room()),
+                describe(disk),
+                bytes(disk.free_bytes()),
                 path.trim_start_matches("/dev/")
             );
             free.push(Choice::values(label, take(device, "made")));
         }
     }
     for (group, room) in
-        known.facts[n].setup.volume_groups.iter().filter(|(group, _)| mirrored(known) && *group != GROUP)
+        known.facts[n].setup.volume_groups.iter().filter(|(group, _)| is_drbd_per_vm(known) && *group != GROUP)
     {
         let label = format!("volume group {group}: free space, {}", bytes(*room));
-        if *room < SMALLEST {
-            not.push(Choice::not(label, "its logical volumes take all of it; shrink one, or add a disk"));
+        if *room < MIN_SIZE {
+            not.push(Choice::disabled(label, "its logical volumes take all of it; shrink one, or add a disk"));
         } else {
             let values =
                 [(format!("nodes[{n}].volume_group"), group.clone()), (format!("@device:{n}"), "made".to_owned())];
@@ -157,28 +157,28 @@ fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
     }
     for volume in known.facts[n].volumes.iter().filter(|volume| volume.kind != "mpath") {
         let label = format!("{}, {} {}", volume.path, bytes(volume.bytes), volume.kind);
-        if mirrored(known) && volume.kind == "lvm" {
-            not.push(Choice::not(label, "a logical volume can't be divided among VMs"));
+        if is_drbd_per_vm(known) && volume.kind == "lvm" {
+            not.push(Choice::disabled(label, "a logical volume can't be divided among VMs"));
             continue;
         }
-        match (volume.uses.first(), volume.content.words()) {
-            (Some(used), _) => not.push(Choice::not(label, used.clone())),
-            (None, Some(what)) => not.push(Choice::not(format!("{label}, holds {what}"), "erase it by hand")),
-            (None, None) => free.push(Choice::values(label, take(volume.lasting_path(), "there"))),
+        match (volume.uses.first(), volume.content.describe()) {
+            (Some(used), _) => not.push(Choice::disabled(label, used.clone())),
+            (None, Some(what)) => not.push(Choice::disabled(format!("{label}, holds {what}"), "erase it by hand")),
+            (None, None) => free.push(Choice::values(label, take(volume.persistent_path(), "there"))),
         }
     }
     free.into_iter().chain(held).chain(not).collect()
 }
 
 /// Asks for consent to erase a device that was chosen in the wizard. The user consents by typing the serial number.
-fn consent(known: &Known<'_>, n: usize) -> Option<Question> {
+fn consent(known: &QuestionContext<'_>, n: usize) -> Option<Question> {
     let path = format!("nodes[{n}].erase");
     if known.draft.get(&format!("@device:{n}")).as_deref() != Some("there") || known.draft.has(&path) {
         return None;
     }
     let device = known.draft.get(&format!("nodes[{n}].device"))?;
-    let (disk, part) = known.facts[n].place(&device)?;
-    let what = part.map_or(&disk.content, |part| &part.content).words()?;
+    let (disk, part) = known.facts[n].locate_device(&device)?;
+    let what = part.map_or(&disk.content, |part| &part.content).describe()?;
     let names = names(disk);
     let shown = names.first().cloned().unwrap_or_default();
     let text = format!("{device} of {} holds {what}. To have it erased, type its serial ({shown})", known.name(n));

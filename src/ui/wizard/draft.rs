@@ -118,7 +118,7 @@ impl Draft {
     /// # Errors
     /// As [`Draft::load`], and when a secret is missing.
     pub fn resolved(&self) -> Result<Loaded, Problems> {
-        load::unwritten(&self.text, Path::new("answers"), &self.base, &self.files)
+        load::with_unsaved_secrets(&self.text, Path::new("answers"), &self.base, &self.files)
     }
 
     /// Everything that is wrong or missing.
@@ -130,7 +130,7 @@ impl Draft {
     ///
     /// # Errors
     /// The first new problem, as a sentence.
-    pub fn judge(&self, values: &Values) -> Result<(), String> {
+    pub fn evaluate(&self, values: &Values) -> Result<(), String> {
         let next = self.with(values).map_err(|error| format!("{error:#}"))?;
         let known = self.problems();
         let is_new = |problem: &Problem| {
@@ -157,12 +157,12 @@ mod tests {
     #[test]
     fn only_wrong_answers_are_reported_and_not_missing_ones() {
         let draft = Draft::new("nodes:\n  - ssh: root@a\n", PathBuf::new());
-        assert_eq!(draft.judge(&one("cluster", "web")), Ok(()));
-        let wrong = draft.judge(&one("cluster", "Web_1")).expect_err("a wrong name");
+        assert_eq!(draft.evaluate(&one("cluster", "web")), Ok(()));
+        let wrong = draft.evaluate(&one("cluster", "Web_1")).expect_err("a wrong name");
         assert!(wrong.starts_with("`Web_1` is not a cluster name"), "{wrong}");
-        let same = draft.judge(&one("nodes[1].ssh", "root@a")).expect_err("the same");
+        let same = draft.evaluate(&one("nodes[1].ssh", "root@a")).expect_err("the same");
         assert!(same.contains("same machine as the first node"), "{same}");
-        assert_eq!(draft.judge(&one("nodes[1].ssh", "root@b")), Ok(()));
+        assert_eq!(draft.evaluate(&one("nodes[1].ssh", "root@b")), Ok(()));
     }
 
     #[test]

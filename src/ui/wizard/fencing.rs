@@ -1,15 +1,15 @@
 //! Questions about fencing: how a node switches off its peer when the peer no longer responds.
 
-use super::Known;
+use super::QuestionContext;
 use super::bmc::{self, PART, block, why};
 use super::draft::ADD_WATCHDOG;
 use super::question::{Choice, Question};
 use crate::answers::load::value;
-use crate::answers::{Timing, no_secret};
-use crate::pair::device::{bytes, names_one_disk};
+use crate::answers::{Timing, is_public_parameter};
+use crate::pair::device::{bytes, is_unique_serial};
 
 /// The next question about fencing.
-pub(super) fn fencing(known: &Known<'_>) -> Option<Question> {
+pub(super) fn fencing(known: &QuestionContext<'_>) -> Option<Question> {
     let draft = known.draft;
     let Some(method) = draft.get("fencing.method") else {
         if draft.has(bmc::CHOSEN) {
@@ -24,7 +24,7 @@ pub(super) fn fencing(known: &Known<'_>) -> Option<Question> {
         ];
         let choice = |(label, value): (&str, &str)| match value {
             "bmc" => Choice::value(label, bmc::CHOSEN, "yes"),
-            "watchdog" if !is_per_vm(known) => Choice::not(label, "needs a mirror for each VM"),
+            "watchdog" if !is_per_vm(known) => Choice::disabled(label, "needs a mirror for each VM"),
             _ => Choice::value(label, "fencing.method", value),
         };
         let choices = choices.map(choice).to_vec();
@@ -46,7 +46,7 @@ pub(super) fn fencing(known: &Known<'_>) -> Option<Question> {
 
 /// Offers a second fencing method. A BMC loses power together with its machine, so going without a second method
 /// requires typed consent.
-fn second_method(known: &Known<'_>) -> Option<Question> {
+fn second_method(known: &QuestionContext<'_>) -> Option<Question> {
     const NOTE: &str = "@second_method";
     const RISK: &str = "If a machine loses its power, its BMC does too; its VMs then stay off until a person steps in";
     let why = (format!("{RISK}."), known.step("witness", "witness").1);
@@ -71,11 +71,11 @@ fn second_method(known: &Known<'_>) -> Option<Question> {
     }
 }
 
-fn is_per_vm(known: &Known<'_>) -> bool {
+fn is_per_vm(known: &QuestionContext<'_>) -> bool {
     known.draft.get("storage.layout").is_some_and(|layout| layout.eq_ignore_ascii_case("drbd-per-vm"))
 }
 
-fn witness(known: &Known<'_>) -> Option<Question> {
+fn witness(known: &QuestionContext<'_>) -> Option<Question> {
     let (key, text) = match known.draft.get("witness.ssh") {
         None => ("witness.ssh", "Login to the witness (user@host[:port], or `local` for this machine)"),
         Some(login) if login.eq_ignore_ascii_case("local") && !known.draft.has("witness.address") => {
@@ -88,7 +88,7 @@ fn witness(known: &Known<'_>) -> Option<Question> {
 
 /// For a new pair, asks how soon an unresponsive node should be fenced, and proposes the timing that suits the
 /// machines.
-pub(super) fn timing(known: &Known<'_>) -> Option<Question> {
+pub(super) fn timing(known: &QuestionContext<'_>) -> Option<Question> {
     const KEY: &str = "timing";
     let draft = known.draft;
     if !known.new || !is_per_vm(known) || draft.has(KEY) {
@@ -112,13 +112,13 @@ pub(super) fn timing(known: &Known<'_>) -> Option<Question> {
     Some(question.because((why.to_owned(), known.step("messaging", KEY).1)))
 }
 
-fn sbd(known: &Known<'_>) -> Option<Question> {
+fn sbd(known: &QuestionContext<'_>) -> Option<Question> {
     const KEY: &str = "fencing.devices[0]";
     if known.draft.has("fencing.devices") {
         return None;
     }
     let [left, right] = known.facts;
-    let shared = |serial: &String| names_one_disk(serial) && right.disks.iter().any(|other| other.serial == *serial);
+    let shared = |serial: &String| is_unique_serial(serial) && right.disks.iter().any(|other| other.serial == *serial);
     let mut choices: Vec<Choice> = left
         .disks
         .iter()
@@ -127,12 +127,12 @@ fn sbd(known: &Known<'_>) -> Option<Question> {
             let id = disk.by_id.first()?;
             let label = format!("{}, {}, S/N {}, on both", disk.name, bytes(disk.bytes), disk.serial);
             Some(match disk.uses.first() {
-                Some(used) => Choice::not(label, used.clone()),
+                Some(used) => Choice::disabled(label, used.clone()),
                 None => Choice::value(label, KEY, format!("/dev/disk/by-id/{id}")),
             })
         })
         .collect();
-    let question = if !choices.iter().any(Choice::open) || known.draft.has("@sbd") {
+    let question = if !choices.iter().any(Choice::is_enabled) || known.draft.has("@sbd") {
         Question::text(KEY, PART, "Path of the small shared disk for SBD", None)
     } else {
         choices.push(Choice::value("another path, typed by hand", "@sbd", "typed"));
@@ -141,7 +141,7 @@ fn sbd(known: &Known<'_>) -> Option<Question> {
     Some(question.because(why(known, "devices")))
 }
 
-fn agent(known: &Known<'_>) -> Option<Question> {
+fn agent(known: &QuestionContext<'_>) -> Option<Question> {
     if !known.draft.has("fencing.agent") {
         let text = "Name of the fence agent (such as fence_apc_snmp)";
         return Some(Question::text("fencing.agent", PART, text, None).because(why(known, "agent")));
@@ -152,7 +152,7 @@ fn agent(known: &Known<'_>) -> Option<Question> {
     let parameter = move |word: &str| match word.split_once('=') {
         // A path is not a secret: some agents want the name of a key file.
         Some((name, value))
-            if !no_secret(name) && !["env:", "file:", "/"].iter().any(|begin| value.starts_with(begin)) =>
+            if !is_public_parameter(name) && !["env:", "file:", "/"].iter().any(|begin| value.starts_with(begin)) =>
         {
             Err(format!(
                 "What you type here is visible, and {name} may be a secret: write {name}=env:NAME (an environment variable) or {name}=file:PATH"
@@ -166,7 +166,7 @@ fn agent(known: &Known<'_>) -> Option<Question> {
 }
 
 /// SSH is not real fencing, so the user has to type a word to accept it.
-fn accept(known: &Known<'_>) -> Question {
+fn accept(known: &QuestionContext<'_>) -> Question {
     const KEY: &str = "fencing.accept_unsafe";
     let check = |typed: &str| {
         if typed == "unsafe" {

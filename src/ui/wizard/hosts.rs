@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 
-use super::Known;
+use super::QuestionContext;
 use super::draft::Draft;
 use super::question::{Choice, Question};
 use crate::answers::load::net;
@@ -46,7 +46,7 @@ pub(super) fn reach(draft: &Draft) -> Option<Question> {
 }
 
 /// Asks whether an unknown host key really belongs to the machine.
-pub(super) fn is_its_key(who: &str, file: &str) -> Question {
+pub(super) fn confirm_host_key(who: &str, file: &str) -> Question {
     let labels = ["Yes, I have compared it", "No, don't connect"];
     Question::confirm("@host_key", PART, format!("Is this the host key of {who}?"), labels, false).because((
         "An attacker in between would show a key of their own and receive everything meant for the machine.".to_owned(),
@@ -62,7 +62,7 @@ pub(super) fn is_its_key(who: &str, file: &str) -> Question {
 }
 
 /// Asks for the nodes' names, only if the machines' own host names can't be used.
-pub(super) fn names(known: &Known<'_>) -> Option<Question> {
+pub(super) fn names(known: &QuestionContext<'_>) -> Option<Question> {
     let path = |n: usize| format!("nodes[{n}].name");
     let n = (0..2).find(|n| !known.draft.has(&path(*n)))?;
     let other = known.draft.get(&path(1 - n));
@@ -80,7 +80,7 @@ pub(super) fn label(facts: &Facts) -> Option<String> {
 }
 
 /// Asks for the cluster's name.
-pub(super) fn cluster(known: &Known<'_>) -> Option<Question> {
+pub(super) fn cluster(known: &QuestionContext<'_>) -> Option<Question> {
     if known.draft.has("cluster") {
         return None;
     }
@@ -95,13 +95,13 @@ pub(super) fn cluster(known: &Known<'_>) -> Option<Question> {
 }
 
 /// A pair of interfaces, one on each node, whose addresses are in the same network.
-struct Wire<'a> {
+struct SharedNetwork<'a> {
     links: [&'a Link; 2],
     addresses: [Ipv4Addr; 2],
     prefix: u8,
 }
 
-impl Wire<'_> {
+impl SharedNetwork<'_> {
     /// The speed of the slower end, if both report it.
     fn megabits(&self) -> Option<u64> {
         self.links.iter().map(|link| link.megabits).min().flatten()
@@ -115,7 +115,7 @@ impl Wire<'_> {
         self.links.iter().any(|link| link.carrier == Some(false))
     }
 
-    fn words(&self) -> String {
+    fn describe(&self) -> String {
         let ([left, right], [own, other]) = (self.links, self.addresses);
         let mut words = format!("{} {own} to {} {other}/{}", left.name, right.name, self.prefix);
         match self.megabits() {
@@ -140,14 +140,14 @@ impl Wire<'_> {
 }
 
 /// All interface pairs that share a network, with dedicated links first.
-fn wires(facts: &[Facts; 2]) -> Vec<Wire<'_>> {
+fn shared_networks(facts: &[Facts; 2]) -> Vec<SharedNetwork<'_>> {
     let ends = |n: usize| facts[n].links.iter().flat_map(|link| link.addresses.iter().map(move |own| (link, own)));
     let mut wires = Vec::new();
     for (left, own) in ends(0) {
         for (right, other) in ends(1) {
-            if own.prefix == other.prefix && own.address != other.address && own.reaches(other.address) {
+            if own.prefix == other.prefix && own.address != other.address && own.is_same_network(other.address) {
                 let addresses = [own.address, other.address];
-                wires.push(Wire { links: [left, right], addresses, prefix: own.prefix });
+                wires.push(SharedNetwork { links: [left, right], addresses, prefix: own.prefix });
             }
         }
     }
@@ -156,9 +156,9 @@ fn wires(facts: &[Facts; 2]) -> Vec<Wire<'_>> {
 }
 
 /// Asks for the network of DRBD and the cluster, and for the second link.
-pub(super) fn network(known: &Known<'_>) -> Option<Question> {
+pub(super) fn network(known: &QuestionContext<'_>) -> Option<Question> {
     let missing = [0, 1].map(|n| !known.draft.has(&format!("nodes[{n}].address")));
-    let mut wires = if known.draft.machines() == 1 { Vec::new() } else { wires(known.facts) };
+    let mut wires = if known.draft.machines() == 1 { Vec::new() } else { shared_networks(known.facts) };
     // The network used for the SSH login is probably also the users' network.
     let login = known.draft.get("nodes[0].ssh").and_then(|ssh| ssh.split(['@', ':']).nth(1)?.parse().ok());
     wires.sort_by_key(|wire| (wire.has_no_cable(), wire.is_default_route(), login == Some(wire.addresses[0])));
@@ -168,7 +168,7 @@ pub(super) fn network(known: &Known<'_>) -> Option<Question> {
             .filter(|wire| !wire.addresses.iter().any(|address| Some(*address) == skip))
             .map(|wire| {
                 let value = |n: usize| (format!("nodes[{n}].{key}"), wire.addresses[n].to_string());
-                Choice::values(wire.words(), vec![value(0), value(1), ("@second".to_owned(), "ask".to_owned())])
+                Choice::values(wire.describe(), vec![value(0), value(1), ("@second".to_owned(), "ask".to_owned())])
             })
             .collect()
     };

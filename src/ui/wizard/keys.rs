@@ -45,7 +45,7 @@ pub(super) enum End {
 
 /// Runs a dialoguer prompt. `size` is the window size when the question was drawn. Type-ahead is left for the next
 /// prompt.
-pub(super) fn during<T>(
+pub(super) fn run_prompt<T>(
     mode: Mode,
     size: (usize, usize),
     prompt: impl FnOnce() -> dialoguer::Result<T>,

@@ -5,34 +5,35 @@ use anyhow::Result;
 use super::hosts::PART;
 use super::machines::Account;
 use super::question::{Choice, Question, Reply};
-use super::{Wizard, shown};
-use crate::answers::Reach;
+use super::{Wizard, describe_reach};
+use crate::answers::Connection;
 use crate::answers::load::net;
-use crate::node::Lost;
+use crate::node::TransportError;
 use crate::ui::report::style::Tone;
 
 const ROOT: &str = "root";
 
 impl Wizard<'_> {
     /// Logs in, and offers once to install the key. The inner error is a message for the user.
-    pub(super) fn enter(&mut self, section: &str, reach: &Reach) -> Result<Result<(), String>> {
-        let who = shown(reach);
+    pub(super) fn log_in(&mut self, section: &str, reach: &Connection) -> Result<Result<(), String>> {
+        let who = describe_reach(reach);
         let (user, lacks_login) = match (self.try_login(reach)?, reach) {
             (Ok(()), _) => return Ok(Ok(())),
-            (Err(Lost::Sudo(_)), Reach::Local) => {
+            (Err(TransportError::Sudo(_)), Connection::Local) => {
                 return Ok(Err(
                     "On this machine hapair needs root: quit, and start it again after `su -` or with sudo.".to_owned(),
                 ));
             }
-            (Err(Lost::Auth(_)), Reach::Ssh { user, .. }) => (user, true),
-            (Err(Lost::Sudo(_)), Reach::Ssh { user, .. }) => (user, false),
+            (Err(TransportError::Auth(_)), Connection::Ssh { user, .. }) => (user, true),
+            (Err(TransportError::Sudo(_)), Connection::Ssh { user, .. }) => (user, false),
             (Err(lost), _) => return Ok(Err(format!("{who} {lost}"))),
         };
         let lack =
             if lacks_login { "does not accept your SSH key yet" } else { "can't become root without a password" };
-        self.asker.say(Tone::Warning, &format!("{who} {lack}."));
+        self.asker.print(Tone::Warning, &format!("{who} {lack}."));
         let key = if self.machines.lacks_key(reach) { "a new SSH key" } else { "your SSH key" };
-        let question = if user == ROOT { through_whom(&who, key) } else { for_whom(user, key, lacks_login) };
+        let question =
+            if user == ROOT { password_user_question(&who, key) } else { key_account_question(user, key, lacks_login) };
         let answer = match self.asker.ask(&question, &|_| Ok(()))? {
             Reply::Values(values) => values.into_iter().next().map(|(_, value)| value),
             Reply::Back => None,
@@ -51,12 +52,14 @@ impl Wizard<'_> {
             return Ok(Err(format!("{error:#}.")));
         }
         let through = match &login {
-            Reach::Ssh { user, .. } if account == Account::Root && section.starts_with("nodes") => Some(user.clone()),
+            Connection::Ssh { user, .. } if account == Account::Root && section.starts_with("nodes") => {
+                Some(user.clone())
+            }
             _ => None,
         };
         let reach = if account == Account::Root { with_user(reach, ROOT) } else { login };
         if let Err(lost) = self.try_login(&reach)? {
-            return Ok(Err(format!("The key is installed, but {} {lost}", shown(&reach))));
+            return Ok(Err(format!("The key is installed, but {} {lost}", describe_reach(&reach))));
         }
         let mut values = vec![(format!("{section}.ssh"), reach.to_string())];
         values.extend(through.map(|user| (format!("{section}.login_user"), user)));
@@ -64,17 +67,17 @@ impl Wizard<'_> {
         Ok(Ok(()))
     }
 
-    fn try_login(&mut self, reach: &Reach) -> Result<Result<(), Lost>> {
-        Ok(match self.wait(&format!("logging in to {}", shown(reach)), |machines| machines.enter(reach))? {
-            Ok(output) if !output.ok() => Err(Lost::Dropped("even `true` fails there".to_owned())),
+    fn try_login(&mut self, reach: &Connection) -> Result<Result<(), TransportError>> {
+        Ok(match self.wait(&format!("logging in to {}", describe_reach(reach)), |machines| machines.log_in(reach))? {
+            Ok(output) if !output.ok() => Err(TransportError::Dropped("even `true` fails there".to_owned())),
             other => other.map(drop),
         })
     }
 }
 
-fn with_user(reach: &Reach, name: &str) -> Reach {
+fn with_user(reach: &Connection, name: &str) -> Connection {
     let mut reach = reach.clone();
-    if let Reach::Ssh { user, .. } = &mut reach {
+    if let Connection::Ssh { user, .. } = &mut reach {
         name.clone_into(user);
     }
     reach
@@ -92,7 +95,7 @@ fn why() -> (String, String) {
 }
 
 /// The question about installing the key when the login is that of an ordinary user.
-fn for_whom(user: &str, key: &str, lacks_login: bool) -> Question {
+fn key_account_question(user: &str, key: &str, lacks_login: bool) -> Question {
     const ID: &str = "@root_key";
     let own =
         lacks_login.then(|| Choice::value(format!("Only for {user}, who has sudo without a password"), ID, "own"));
@@ -102,7 +105,7 @@ fn for_whom(user: &str, key: &str, lacks_login: bool) -> Question {
 }
 
 /// Asks which ordinary user can install root's key, because Debian's sshd accepts no password for root.
-fn through_whom(who: &str, key: &str) -> Question {
+fn password_user_question(who: &str, key: &str) -> Question {
     const ID: &str = "@through";
     let check = |typed: &str| match net::reach(&format!("{typed}@host")) {
         Ok(_) => Ok(vec![(ID.to_owned(), typed.to_owned())]),

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result};
 
 use super::review::Review;
-use crate::answers::Reach;
+use crate::answers::Connection;
 use crate::answers::design::Design;
-use crate::judge::preflight::asked;
-use crate::node::host_key::{self, HostKey, Meeting};
+use crate::diagnosis::preflight::asked;
+use crate::node::host_key::{self, HostKey, KeyStatus};
 use crate::node::local::Local;
 use crate::node::ssh::Ssh;
 use crate::node::target::Target;
-use crate::node::{At, Cmd, Lost, Output, ReadOnly, Transport, login};
+use crate::node::{At, Cmd, Output, ReadOnly, Transport, TransportError, login};
 use crate::pair::facts::{self, Facts};
 use crate::pair::fencing::redfish;
 use crate::pair::network::cable::{self, Cable};
@@ -48,41 +48,45 @@ pub trait Machines {
     ///
     /// # Errors
     /// When the machine does not answer.
-    fn meet(&mut self, reach: &Reach) -> Result<Meeting, Lost>;
+    fn check_host_key(&mut self, reach: &Connection) -> Result<KeyStatus, TransportError>;
 
     /// Saves the host key that the user has verified.
-    fn accept(&mut self, reach: &Reach, key: &HostKey) -> Result<(), Lost>;
+    fn accept(&mut self, reach: &Connection, key: &HostKey) -> Result<(), TransportError>;
 
     /// Logs in and runs `true` as root.
-    fn enter(&mut self, reach: &Reach) -> Result<Output, Lost>;
+    fn log_in(&mut self, reach: &Connection) -> Result<Output, TransportError>;
 
     /// Whether the user has no SSH key to copy yet, so that one has to be created.
-    fn lacks_key(&self, reach: &Reach) -> bool;
+    fn lacks_key(&self, reach: &Connection) -> bool;
 
     /// Logs in with a password and copies the user's SSH key to the account `to`. Creates a key first if there is none.
-    fn copy_key(&mut self, reach: &Reach, to: Account) -> Result<()>;
+    fn copy_key(&mut self, reach: &Connection, to: Account) -> Result<()>;
 
     /// Detects the protocol of the BMC at `address`, by probing from the machine `from` without a password.
-    fn probe_bmc(&mut self, from: &Reach, address: &str) -> Protocol;
+    fn probe_bmc(&mut self, from: &Connection, address: &str) -> Protocol;
 
     /// The certificate fingerprint of the Redfish BMC at `HOST[:PORT]`; `None` if the machine `from` already trusts the
     /// certificate, or gets no answer.
-    fn bmc_fingerprint(&mut self, from: &Reach, address: &str) -> Option<String>;
+    fn bmc_fingerprint(&mut self, from: &Connection, address: &str) -> Option<String>;
 
     /// The design that an existing install or the platform imposes on a machine; `None` if any design is possible.
-    fn design(&mut self, reach: &Reach) -> Option<Design>;
+    fn design(&mut self, reach: &Connection) -> Option<Design>;
 
     /// Finds out which of these network interfaces are connected to each other.
     ///
     /// # Errors
     /// When a machine does not answer.
-    fn find_cables(&mut self, reaches: [&Reach; 2], cards: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost>;
+    fn find_cables(
+        &mut self,
+        reaches: [&Connection; 2],
+        cards: &[Vec<String>; 2],
+    ) -> Result<Vec<Cable>, TransportError>;
 
     /// Inspects both machines at the same time, with one round trip each.
     ///
     /// # Errors
     /// The index of the first machine that can't be inspected, and why.
-    fn survey(&mut self, reaches: [&Reach; 2]) -> Result<[Facts; 2], (usize, String)>;
+    fn survey(&mut self, reaches: [&Connection; 2]) -> Result<[Facts; 2], (usize, String)>;
 
     /// Checks both machines against the whole plan. `facts`: the result of [`Machines::survey`].
     ///
@@ -92,31 +96,31 @@ pub trait Machines {
 }
 
 /// Real machines, reached over SSH or locally.
-pub struct Real {
-    places: GlobalOptions,
+pub struct RealMachines {
+    global_options: GlobalOptions,
     /// Stores the accepted host keys until the pair has a name, and so a state folder of its own.
     folder: tempfile::TempDir,
     open: BTreeMap<String, Arc<dyn Transport>>,
 }
 
-impl Real {
+impl RealMachines {
     /// Does not connect yet.
     ///
     /// # Errors
     /// When the folder for the host keys can't be created.
-    pub fn new(places: GlobalOptions) -> Result<Self> {
+    pub fn new(global_options: GlobalOptions) -> Result<Self> {
         let folder = tempfile::Builder::new()
             .prefix("hapair-")
             .tempdir()
             .context("creating a temporary folder for host keys")?;
-        Ok(Self { places, folder, open: BTreeMap::new() })
+        Ok(Self { global_options, folder, open: BTreeMap::new() })
     }
 
-    fn target(&self, reach: &Reach) -> Option<Target> {
-        self.places.target(reach, self.folder.path().join("known_hosts"))
+    fn target(&self, reach: &Connection) -> Option<Target> {
+        self.global_options.target(reach, self.folder.path().join("known_hosts"))
     }
 
-    fn writable(&mut self, reach: &Reach) -> Arc<dyn Transport> {
+    fn writable(&mut self, reach: &Connection) -> Arc<dyn Transport> {
         let target = self.target(reach);
         let connect = || -> Arc<dyn Transport> {
             match target {
@@ -127,29 +131,29 @@ impl Real {
         Arc::clone(self.open.entry(format!("{reach:?}")).or_insert_with(connect))
     }
 
-    fn transport(&mut self, reach: &Reach) -> impl Transport + use<> {
+    fn transport(&mut self, reach: &Connection) -> impl Transport + use<> {
         ReadOnly(self.writable(reach))
     }
 }
 
-impl Machines for Real {
-    fn meet(&mut self, reach: &Reach) -> Result<Meeting, Lost> {
-        self.target(reach).map_or(Ok(Meeting::Known), |target| host_key::meet(&target))
+impl Machines for RealMachines {
+    fn check_host_key(&mut self, reach: &Connection) -> Result<KeyStatus, TransportError> {
+        self.target(reach).map_or(Ok(KeyStatus::Known), |target| host_key::key_status(&target))
     }
 
-    fn accept(&mut self, reach: &Reach, key: &HostKey) -> Result<(), Lost> {
+    fn accept(&mut self, reach: &Connection, key: &HostKey) -> Result<(), TransportError> {
         self.target(reach).map_or(Ok(()), |target| host_key::accept(&target.known_hosts, key))
     }
 
-    fn enter(&mut self, reach: &Reach) -> Result<Output, Lost> {
+    fn log_in(&mut self, reach: &Connection) -> Result<Output, TransportError> {
         self.transport(reach).exec(&Cmd::read(["true"]))
     }
 
-    fn lacks_key(&self, reach: &Reach) -> bool {
+    fn lacks_key(&self, reach: &Connection) -> bool {
         self.target(reach).is_some_and(|target| !login::has_key(&target))
     }
 
-    fn copy_key(&mut self, reach: &Reach, to: Account) -> Result<()> {
+    fn copy_key(&mut self, reach: &Connection, to: Account) -> Result<()> {
         let Some(mut target) = self.target(reach) else { return Ok(()) };
         // ssh asks for the password itself, and needs the terminal in its normal state.
         terminal::restore();
@@ -159,7 +163,7 @@ impl Machines for Real {
         if to == Account::Root { login::copy_key_to_root(&target) } else { login::copy_key(&target) }
     }
 
-    fn probe_bmc(&mut self, from: &Reach, address: &str) -> Protocol {
+    fn probe_bmc(&mut self, from: &Connection, address: &str) -> Protocol {
         let node = self.transport(from);
         if node.exec(&asked::ping_bmc(address)).is_ok_and(|output| output.line().ends_with(" yes")) {
             return Protocol::Ipmi;
@@ -168,26 +172,30 @@ impl Machines for Real {
         if is_redfish { Protocol::Redfish } else { Protocol::Unknown }
     }
 
-    fn bmc_fingerprint(&mut self, from: &Reach, address: &str) -> Option<String> {
+    fn bmc_fingerprint(&mut self, from: &Connection, address: &str) -> Option<String> {
         redfish::untrusted_fingerprint(&self.transport(from).exec(&redfish::probe(address, true)).ok()?)
     }
 
-    fn design(&mut self, reach: &Reach) -> Option<Design> {
+    fn design(&mut self, reach: &Connection) -> Option<Design> {
         Replica::parse(&self.transport(reach).exec(&Replica::read(false)).ok()?).design()
     }
 
-    fn find_cables(&mut self, reaches: [&Reach; 2], cards: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {
+    fn find_cables(
+        &mut self,
+        reaches: [&Connection; 2],
+        cards: &[Vec<String>; 2],
+    ) -> Result<Vec<Cable>, TransportError> {
         let [first, second] = reaches.map(|reach| self.writable(reach));
         cable::find([&*first, &*second], cards)
     }
 
-    fn survey(&mut self, reaches: [&Reach; 2]) -> Result<[Facts; 2], (usize, String)> {
+    fn survey(&mut self, reaches: [&Connection; 2]) -> Result<[Facts; 2], (usize, String)> {
         let transports = reaches.map(|reach| self.transport(reach));
         let reads = facts::reads();
         let [left, right] = At::both(|at| transports[at].exec_all(&reads));
-        let of = |n: usize, outputs: Result<Vec<Output>, Lost>| {
+        let of = |n: usize, outputs: Result<Vec<Output>, TransportError>| {
             let outputs = outputs.map_err(|lost| (n, lost.to_string()))?;
-            facts::judge(&outputs).map_err(|error| (n, format!("{error:#}")))
+            facts::evaluate(&outputs).map_err(|error| (n, format!("{error:#}")))
         };
         Ok([of(0, left)?, of(1, right)?])
     }

@@ -6,7 +6,7 @@ use console::{Term, measure_text_width};
 use dialoguer::{Input, Password, Select};
 
 use super::keys::{self, End, Mode};
-use super::question::{Choice, Kind, Take};
+use super::question::{Choice, ChoiceEffect, Kind};
 use crate::terminal;
 use crate::ui::report::style::{Style, columns, rows};
 use crate::ui::theme::{INDENT, Theme};
@@ -42,7 +42,7 @@ pub(super) fn ask(
             let page = if paged { room.saturating_sub(tallest).max(1) } else { choices.len() };
             let select = Select::with_theme(&theme).items(0..choices.len()).default(entry.at).max_length(page);
             let select = if paged { select.with_prompt("") } else { select };
-            let (at, end) = keys::during(Mode::Select, size, || select.report(false).interact_on(&term))?;
+            let (at, end) = keys::run_prompt(Mode::Select, size, || select.report(false).interact_on(&term))?;
             if at != entry.at {
                 *entry = Entry { at, ..Entry::default() };
             }
@@ -51,13 +51,13 @@ pub(super) fn ask(
         }
         Kind::Text { .. } => {
             let input = Input::<String>::with_theme(&theme).with_initial_text(&entry.text).allow_empty(true);
-            let (text, end) = keys::during(Mode::Input, size, || input.report(false).interact_text_on(&term))?;
+            let (text, end) = keys::run_prompt(Mode::Input, size, || input.report(false).interact_text_on(&term))?;
             entry.text = text;
             Ok((end, (INDENT + measure_text_width(&entry.text) - 1) / width()))
         }
         Kind::Secret { .. } => {
             let password = Password::with_theme(&theme).allow_empty_password(true).report(false);
-            let (text, end) = keys::during(Mode::Password, size, || password.interact_on(&term))?;
+            let (text, end) = keys::run_prompt(Mode::Password, size, || password.interact_on(&term))?;
             entry.text = text;
             Ok((end, 0))
         }
@@ -66,8 +66,8 @@ pub(super) fn ask(
 
 fn label(choice: &Choice) -> (String, bool) {
     match &choice.take {
-        Take::Values(_) => (choice.label.clone(), true),
-        Take::Not(why) => (format!("{} ({why})", choice.label), false),
+        ChoiceEffect::Values(_) => (choice.label.clone(), true),
+        ChoiceEffect::Disabled(why) => (format!("{} ({why})", choice.label), false),
     }
 }
 
@@ -90,12 +90,12 @@ impl Entry {
             let typed = self.text.to_lowercase();
             match choices.iter().position(|choice| choice.label.to_lowercase().starts_with(&typed)) {
                 Some(at) => self.at = at,
-                None => self.wrong = Some(self.nothing_begins()),
+                None => self.wrong = Some(self.no_match_message()),
             }
         }
     }
 
-    pub(super) fn nothing_begins(&self) -> String {
+    pub(super) fn no_match_message(&self) -> String {
         format!(
             "Nothing in this list begins with `{}`. Move with Up and Down, or delete what you typed with Backspace.",
             self.text

@@ -59,16 +59,16 @@ pub enum Kind {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Choice {
     pub label: String,
-    pub take: Take,
+    pub take: ChoiceEffect,
 }
 
 /// The effect of selecting a choice.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Take {
+pub enum ChoiceEffect {
     /// The choice sets these values.
     Values(Values),
     /// The choice can't be selected, for this reason. It is listed anyway, so that nobody searches for it.
-    Not(String),
+    Disabled(String),
 }
 
 impl Choice {
@@ -79,17 +79,17 @@ impl Choice {
 
     /// A choice that sets several values.
     pub fn values(label: impl Into<String>, values: Values) -> Self {
-        Self { label: label.into(), take: Take::Values(values) }
+        Self { label: label.into(), take: ChoiceEffect::Values(values) }
     }
 
     /// A choice that can't be selected.
-    pub fn not(label: impl Into<String>, why: impl Into<String>) -> Self {
-        Self { label: label.into(), take: Take::Not(why.into()) }
+    pub fn disabled(label: impl Into<String>, why: impl Into<String>) -> Self {
+        Self { label: label.into(), take: ChoiceEffect::Disabled(why.into()) }
     }
 
     /// Whether the choice can be selected.
-    pub fn open(&self) -> bool {
-        matches!(self.take, Take::Values(_))
+    pub fn is_enabled(&self) -> bool {
+        matches!(self.take, ChoiceEffect::Values(_))
     }
 }
 
@@ -114,7 +114,7 @@ impl Question {
 
     /// A question with a list. The default is the first choice that can be selected.
     pub fn choose(id: impl Into<String>, part: &'static str, text: impl Into<String>, choices: Vec<Choice>) -> Self {
-        let default = choices.iter().position(Choice::open).unwrap_or(0);
+        let default = choices.iter().position(Choice::is_enabled).unwrap_or(0);
         Self::new(id.into(), part, text, Kind::Choose { choices, default })
     }
 
@@ -155,7 +155,7 @@ pub enum Reply {
 
 impl Reply {
     /// Whether the answer set a note to this value.
-    pub fn says(&self, word: &str) -> bool {
+    pub fn sets_note_to(&self, word: &str) -> bool {
         matches!(self, Reply::Values(values) if values.iter().any(|(path, value)| path.starts_with('@') && value == word))
     }
 }

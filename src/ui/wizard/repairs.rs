@@ -1,21 +1,21 @@
 //! Questions about what hapair may repair on the machines.
 
-use super::Known;
+use super::QuestionContext;
 use super::question::{Choice, Question};
 use crate::answers::Fix;
 
 /// For a new pair: offers the first of `fixes` that a machine needs and that has not been offered yet.
-pub(super) fn offer(known: &Known<'_>, fixes: &[Fix]) -> Option<Question> {
+pub(super) fn offer(known: &QuestionContext<'_>, fixes: &[Fix]) -> Option<Question> {
     fixes.iter().filter(|_| known.new).find_map(|fix| question(known, *fix))
 }
 
 /// Offers to load the watchdog driver, if the fencing method needs a watchdog.
-pub(super) fn watchdog(known: &Known<'_>) -> Option<Question> {
+pub(super) fn watchdog(known: &QuestionContext<'_>) -> Option<Question> {
     let is_needed = known.draft.has_watchdog() || known.draft.get("fencing.method").as_deref() == Some("sbd");
     offer(known, &[Fix::Watchdog]).filter(|_| is_needed)
 }
 
-fn question(known: &Known<'_>, fix: Fix) -> Option<Question> {
+fn question(known: &QuestionContext<'_>, fix: Fix) -> Option<Question> {
     let note = format!("@fix:{}", fix.name());
     let names: Vec<String> =
         (0..known.draft.machines()).filter(|n| known.facts[*n].setup.needs(fix)).map(|n| known.name(n)).collect();

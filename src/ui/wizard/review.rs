@@ -7,14 +7,14 @@ use super::picture::{Side, Wire, picture};
 use super::sheet::heading;
 use crate::answers::{InitialSync, Layout, NodeAnswers, SyncRate, VmSource};
 use crate::change::Risk;
-use crate::judge::preflight;
+use crate::diagnosis::preflight;
 use crate::node::{At, Pair};
-use crate::pair::device::{bytes, names_one_disk, split};
+use crate::pair::device::{bytes, is_unique_serial, split};
 use crate::pair::facts::Facts;
 use crate::pair::refusal::RefusalKind;
-use crate::plan::action::{Memory, State};
+use crate::plan::action::{JournalFacts, State};
 use crate::plan::{Plan, PlannedAction, PlannedStep};
-use crate::run::engine::Looked;
+use crate::run::engine::QueryResults;
 use crate::run::session::Session;
 use crate::run::setup::{Setup, Survey};
 use crate::ui::report::style::{Style, Tone};
@@ -24,8 +24,8 @@ use crate::ui::report::words;
 pub struct Review {
     survey: Survey,
     plan: Plan,
-    looked: Looked,
-    memory: Memory,
+    looked: QueryResults,
+    memory: JournalFacts,
     /// Measured speed of the link, in bytes per second.
     measured: Option<u64>,
     /// Problems that prevent the install, each as a sentence.
@@ -42,10 +42,10 @@ impl Review {
     /// # Errors
     /// When a machine can't be reached or is not supported.
     pub fn new(setup: &Setup, pair: &Pair, facts: [Facts; 2]) -> Result<Self> {
-        let session = Session::surveyed(setup, pair.clone(), setup.judged(facts, Default::default())?)?;
+        let session = Session::surveyed(setup, pair.clone(), setup.survey_from_facts(facts, Default::default())?)?;
         let plan = session.plan()?;
         let actions: Vec<&PlannedAction> = plan.steps.iter().flat_map(|step| &step.actions).collect();
-        let looked = session.look(&actions)?;
+        let looked = session.query(&actions)?;
         let Session { survey, memory, .. } = session;
         let platforms = setup.platforms(&survey.facts);
         let (answers, packages) = (&setup.answers, plan.packages());
@@ -55,11 +55,11 @@ impl Review {
         let mut refusals = Vec::new();
         let mut warnings = setup.warnings.clone();
         let mut findings = preflight::findings(&evidence);
-        for finding in preflight::ignored(&mut findings, &setup.ignore) {
+        for finding in preflight::remove_ignored(&mut findings, &setup.ignore) {
             warnings.push(format!("ignored by --ignore {}: {}", finding.name, finding.sentence()));
         }
         let mut told = warnings.clone();
-        for finding in preflight::once(&findings) {
+        for finding in preflight::merge_duplicate_warnings(&findings) {
             told.push(finding.sentence());
             let text = format!("{} ({}). Next: {}", finding.sentence(), finding.name, finding.next);
             if finding.error { refusals.push(text) } else { warnings.push(text) }
@@ -92,7 +92,7 @@ impl Review {
             lines.extend(style.wrap(Tone::Plain, &text, 1, 2, width));
         }
         lines.extend(heading("What will be destroyed", style));
-        let lost = self.lost(setup);
+        let lost = self.destroyed_data(setup);
         if lost.is_empty() {
             lines.extend(style.wrap(Tone::Good, "Nothing: the selected devices hold no data.", 1, 2, width));
         }
@@ -124,7 +124,7 @@ impl Review {
             let size = size.map(|size| format!(", {}", bytes(size))).unwrap_or_default();
             let mut lines = vec![
                 format!("{}, {}", facts.release, bytes(facts.memory_mib << 20)),
-                format!("{}{size}", short(node, facts)),
+                format!("{}{size}", short_device_name(node, facts)),
                 match setup.answers.storage.layout {
                     Layout::Ocfs2 => format!("/dev/drbd0 on {}", setup.answers.storage.mount),
                     Layout::DrbdPerVm => "a mirror for each VM".to_owned(),
@@ -204,14 +204,18 @@ impl Review {
         texts
     }
 
-    fn lost(&self, setup: &Setup) -> Vec<String> {
+    fn destroyed_data(&self, setup: &Setup) -> Vec<String> {
         let mut lost = Vec::new();
         for (node, facts) in setup.answers.nodes.iter().filter(|node| !node.later).zip(&self.survey.facts) {
-            let (Some(erase), Some((disk, part))) = (&node.erase, facts.place(&node.device)) else { continue };
-            let Some(what) = part.map_or(&disk.content, |part| &part.content).words() else { continue };
+            let (Some(erase), Some((disk, part))) = (&node.erase, facts.locate_device(&node.device)) else { continue };
+            let Some(what) = part.map_or(&disk.content, |part| &part.content).describe() else { continue };
             // `erase` may be a by-id name; the serial is what is printed on the disk itself.
-            let serial = if names_one_disk(&disk.serial) { &disk.serial } else { erase };
-            lost.push(format!("{} on {}, serial {serial}: {what} will be destroyed.", short(node, facts), node.name));
+            let serial = if is_unique_serial(&disk.serial) { &disk.serial } else { erase };
+            lost.push(format!(
+                "{} on {}, serial {serial}: {what} will be destroyed.",
+                short_device_name(node, facts),
+                node.name
+            ));
         }
         for (index, action) in self.plan.steps.iter().flat_map(|step| &step.actions).enumerate() {
             for (at, state) in self.looked.states(index, action, &self.memory) {
@@ -240,8 +244,8 @@ fn sync_time(size: u64, rate: u64) -> String {
 }
 
 /// The short name of a device: `sda3`.
-fn short(node: &NodeAnswers, facts: &Facts) -> String {
-    match facts.place(&node.device) {
+fn short_device_name(node: &NodeAnswers, facts: &Facts) -> String {
+    match facts.locate_device(&node.device) {
         Some((_, Some(part))) => part.path.trim_start_matches("/dev/").to_owned(),
         Some((disk, None)) => match split(&node.device) {
             Some((_, number)) if !disk.table.is_empty() => {
@@ -273,28 +277,28 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::judge::preflight::samples;
-    use crate::node::scripted::{Scripted, fails, says};
+    use crate::diagnosis::preflight::samples;
+    use crate::node::scripted::{Scripted, fails, succeeds};
     use crate::node::{Cmd, Node, Pair};
     use crate::pair::facts::disk::Content;
     use crate::plan::secrets::Secrets;
-    use crate::run::engine::look;
+    use crate::run::engine::query;
     use crate::run::record::NodeRecord;
     use crate::run::setup::GlobalOptions;
 
     /// The review of a pair of fresh nodes.
     fn review(answers: crate::answers::Answers, facts: [Facts; 2]) -> (Setup, Review) {
         let folder = tempfile::tempdir().expect("a folder");
-        let places = GlobalOptions { state_dir: Some(folder.path().to_owned()), ..GlobalOptions::default() };
-        let setup = Setup::new(answers, places).expect("a setup");
+        let global_options = GlobalOptions { state_dir: Some(folder.path().to_owned()), ..GlobalOptions::default() };
+        let setup = Setup::new(answers, global_options).expect("a setup");
         let (platform, found) = (samples::platform("debian-12"), setup.found(&facts));
         let plan = setup.plan(&platform, &found, &Secrets::placeholders()).expect("a plan");
         let pair = Pair(["node1", "node2"].map(|name| {
-            let fresh = |cmd: &Cmd| Ok(if cmd.argv[0] == "sh" { says("") } else { fails(127, "not found") });
+            let fresh = |cmd: &Cmd| Ok(if cmd.argv[0] == "sh" { succeeds("") } else { fails(127, "not found") });
             Node { name: name.to_owned(), transport: Arc::new(Scripted::new(fresh)) }
         }));
         let actions: Vec<&PlannedAction> = plan.steps.iter().flat_map(|step| &step.actions).collect();
-        let looked = look(&pair, &actions).expect("a look");
+        let looked = query(&pair, &actions).expect("a look");
         let survey = Survey { facts, platform, found, records: [NodeRecord::default(), NodeRecord::default()] };
         let warnings = vec!["there is no second link".to_owned()];
         (
@@ -303,7 +307,7 @@ mod tests {
                 survey,
                 plan,
                 looked,
-                memory: Memory::default(),
+                memory: JournalFacts::default(),
                 measured: Some(125_000_000),
                 refusals: Vec::new(),
                 warnings,
@@ -330,8 +334,9 @@ mod tests {
 
         let text = review.lines(&setup, 79, PLAIN).join("\n");
         let parts = ["The pair pair", "What will be done", "How long it takes", "What will be destroyed", "Warnings"];
-        let places = parts.map(|part| text.find(&format!("-- {part}")).unwrap_or_else(|| panic!("{part}:\n{text}")));
-        assert!(places.is_sorted(), "{text}");
+        let global_options =
+            parts.map(|part| text.find(&format!("-- {part}")).unwrap_or_else(|| panic!("{part}:\n{text}")));
+        assert!(global_options.is_sorted(), "{text}");
         for seen in [
             "sda3, 2 GiB",
             "/dev/drbd0 on /drbd0",

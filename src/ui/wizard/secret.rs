@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use super::Known;
+use super::QuestionContext;
 use super::question::{Check, Kind, Question};
 use crate::answers::load::value;
 
 /// The draft note that records where secrets are stored: `file`, `env` or `clear`. Without the note, each secret gets a
 /// file.
-pub(crate) const KEEP: &str = "@keep";
+pub(crate) const SECRET_STORAGE: &str = "@keep";
 
 /// A secret in the answers.
 pub(crate) struct Secret {
@@ -23,13 +23,13 @@ impl Secret {
     /// Builds the question. `check` validates the secret's value, even if the value comes from the environment.
     pub(crate) fn question(
         self,
-        known: &Known<'_>,
+        known: &QuestionContext<'_>,
         part: &'static str,
         text: String,
         check: impl Fn(&str) -> Result<(), String> + Send + Sync + 'static,
     ) -> Question {
         let Self { key, file, variable } = self;
-        let keep = known.draft.get(KEEP).unwrap_or_default();
+        let keep = known.draft.get(SECRET_STORAGE).unwrap_or_default();
         if keep == "env" {
             let text = format!("{text}: name of the environment variable");
             let check = move |typed: &str| {

@@ -1,6 +1,6 @@
 //! Questions about alerts, backups and the web page.
 
-use super::Known;
+use super::QuestionContext;
 use super::question::{Choice, Question};
 use super::secret::Secret;
 use crate::answers::load::value;
@@ -8,18 +8,18 @@ use crate::answers::load::value;
 const PART: &str = "Alerts and backups";
 
 /// Asks about alerts and backups for a pair that is not installed yet, unless the answers file was complete.
-pub(super) fn services(known: &Known<'_>) -> Option<Question> {
+pub(super) fn services(known: &QuestionContext<'_>) -> Option<Question> {
     let is_due = known.new || known.is_half_written && known.installed.is_none();
     is_due.then(|| alerts(known).or_else(|| backup(known)).or_else(|| web(known).filter(|_| known.new))).flatten()
 }
 
 /// Asks about a section that the answers lack. The first choice is the default, so the user has to opt out explicitly.
-fn choose(known: &Known<'_>, note: &'static str, text: &str, choices: [(&str, &str); 3]) -> Option<Question> {
+fn choose(known: &QuestionContext<'_>, note: &'static str, text: &str, choices: [(&str, &str); 3]) -> Option<Question> {
     let choices = choices.map(|(label, value)| Choice::value(label, note, value)).to_vec();
     (!known.draft.has(note.trim_start_matches('@'))).then(|| Question::choose(note, PART, text, choices))
 }
 
-fn secret(known: &Known<'_>, key: &'static str, text: &str, starts: &'static [&str]) -> Question {
+fn secret(known: &QuestionContext<'_>, key: &'static str, text: &str, starts: &'static [&str]) -> Question {
     let check = move |typed: &str| {
         value::line(typed).map_err(|why| format!("It {why}"))?;
         if !starts.is_empty() && !starts.iter().any(|start| typed.starts_with(start)) {
@@ -33,7 +33,7 @@ fn secret(known: &Known<'_>, key: &'static str, text: &str, starts: &'static [&s
     secret.question(known, PART, text.to_owned(), check).because(known.step(step, key))
 }
 
-fn alerts(known: &Known<'_>) -> Option<Question> {
+fn alerts(known: &QuestionContext<'_>) -> Option<Question> {
     let lacks = |key: &str| !known.draft.has(key);
     let Some(way) = known.draft.get("@alerts") else {
         let choices = [
@@ -61,7 +61,7 @@ fn alerts(known: &Known<'_>) -> Option<Question> {
     }
 }
 
-fn backup(known: &Known<'_>) -> Option<Question> {
+fn backup(known: &QuestionContext<'_>) -> Option<Question> {
     let draft = known.draft;
     let Some(kind) = draft.get("@backup") else {
         let choices = [
@@ -98,7 +98,7 @@ fn backup(known: &Known<'_>) -> Option<Question> {
     Some(secret(known, key, text, &[]))
 }
 
-fn web(known: &Known<'_>) -> Option<Question> {
+fn web(known: &QuestionContext<'_>) -> Option<Question> {
     let choices = vec![
         Choice::value("no, or not for now", "@web", "none"),
         Choice::value("yes, over HTTPS, with logins", "web.port", "443"),

@@ -11,14 +11,14 @@ use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr
 use super::asker::{Asker, Interrupted};
 use super::keys::End;
 use super::prompt::{self, Entry};
-use super::question::{Choice, Kind, Question, Reply, Take, Values};
+use super::question::{Choice, ChoiceEffect, Kind, Question, Reply, Values};
 use super::sheet::{answered, heading, sheet};
 use crate::answers::MASK;
 use crate::terminal;
 use crate::ui::report::style::{Style, Tone, columns, rows};
 
 /// Whether questions can be asked: stdin and stderr are a terminal, and it can move its cursor.
-pub fn here() -> bool {
+pub fn is_interactive() -> bool {
     io::stdin().is_terminal() && terminal::can_draw()
 }
 
@@ -28,9 +28,9 @@ struct Quiet;
 
 impl Quiet {
     /// If `signals` is true, Ctrl-C remains a signal and is not read as a key.
-    fn begin(signals: bool) -> Result<Self> {
+    fn start(signals: bool) -> Result<Self> {
         let now = tcgetattr(io::stdin()).context("reading the terminal's modes")?;
-        let quiet = Self::modes(terminal::before(now), signals);
+        let quiet = Self::modes(terminal::original_modes_or_save(now), signals);
         tcsetattr(io::stdin(), OptionalActions::Now, &quiet).context("setting the terminal's modes")?;
         Ok(Self)
     }
@@ -47,7 +47,7 @@ impl Quiet {
 
 impl Drop for Quiet {
     fn drop(&mut self) {
-        if let Some(before) = terminal::known() {
+        if let Some(before) = terminal::saved_modes() {
             let _ = tcsetattr(io::stdin(), OptionalActions::Now, &Self::modes(before, true));
         }
     }
@@ -72,7 +72,7 @@ impl Default for Terminal {
 impl Terminal {
     /// Draws on stderr, because stdout is for the output of commands.
     pub fn new() -> Self {
-        Self { term: Term::stderr(), style: Style::here(), part: "", tail: Vec::new() }
+        Self { term: Term::stderr(), style: Style::detect(), part: "", tail: Vec::new() }
     }
 
     /// Erases `rows` rows above the cursor.
@@ -101,7 +101,7 @@ impl Terminal {
     }
 
     /// Removes the last answer from the screen.
-    fn unsay(&mut self) -> Result<()> {
+    fn erase_last_answer(&mut self) -> Result<()> {
         let Some((lines, part)) = self.tail.pop() else { return Ok(()) };
         self.part = part;
         self.erase(rows(&lines, terminal::size().1))
@@ -109,14 +109,14 @@ impl Terminal {
 
     /// The result of pressing Enter with the current input: the values and the text to show for them, or an error
     /// message.
-    fn taken(question: &Question, entry: &Entry) -> Result<(Values, String), String> {
+    fn parse_entry(question: &Question, entry: &Entry) -> Result<(Values, String), String> {
         match &question.kind {
             Kind::Choose { choices, .. } => match choices.get(entry.at) {
                 Some(choice) if !choice.label.to_lowercase().starts_with(&entry.text.to_lowercase()) => {
-                    Err(entry.nothing_begins())
+                    Err(entry.no_match_message())
                 }
-                Some(Choice { label, take: Take::Values(values) }) => Ok((values.clone(), label.clone())),
-                Some(Choice { take: Take::Not(why), .. }) => Err(format!("This can't be used: {why}.")),
+                Some(Choice { label, take: ChoiceEffect::Values(values) }) => Ok((values.clone(), label.clone())),
+                Some(Choice { take: ChoiceEffect::Disabled(why), .. }) => Err(format!("This can't be used: {why}.")),
                 None => Err("There is nothing to choose from.".to_owned()),
             },
             Kind::Text { default, check } => {
@@ -139,7 +139,7 @@ impl Terminal {
 
 impl Asker for Terminal {
     fn ask(&mut self, question: &Question, judge: &dyn Fn(&Values) -> Result<(), String>) -> Result<Reply> {
-        let _quiet = Quiet::begin(false)?;
+        let _quiet = Quiet::start(false)?;
         let secret = matches!(question.kind, Kind::Secret { .. });
         let list = if let Kind::Choose { default, .. } = question.kind { Some(default) } else { None };
         let mut entry = Entry { at: list.unwrap_or(0), ..Entry::default() };
@@ -154,26 +154,28 @@ impl Asker for Terminal {
             self.erase(left + rows(&above, terminal::size().1))?;
             match end {
                 End::Interrupt => return Err(Interrupted.into()),
-                End::Escape => return self.unsay().map(|()| Reply::Back),
+                End::Escape => return self.erase_last_answer().map(|()| Reply::Back),
                 End::Resize => {}
                 End::Key('?') if list.is_some() || entry.text.is_empty() => self.explain(question)?,
                 End::Key(key) => entry.key(&question.kind, key),
                 End::Enter if secret && entry.text == "?" => self.explain(question)?,
-                End::Enter => match Self::taken(question, &entry).and_then(|taken| judge(&taken.0).map(|()| taken)) {
-                    Ok((values, shown)) => {
-                        let mut lines = if new { heading(question.part, self.style).to_vec() } else { Vec::new() };
-                        lines.push(answered(question, &shown, size.1, self.style));
-                        self.print(&lines)?;
-                        self.tail.push((lines, std::mem::replace(&mut self.part, question.part)));
-                        return Ok(Reply::Values(values));
+                End::Enter => {
+                    match Self::parse_entry(question, &entry).and_then(|taken| judge(&taken.0).map(|()| taken)) {
+                        Ok((values, shown)) => {
+                            let mut lines = if new { heading(question.part, self.style).to_vec() } else { Vec::new() };
+                            lines.push(answered(question, &shown, size.1, self.style));
+                            self.print(&lines)?;
+                            self.tail.push((lines, std::mem::replace(&mut self.part, question.part)));
+                            return Ok(Reply::Values(values));
+                        }
+                        Err(wrong) => entry.wrong = Some(wrong),
                     }
-                    Err(wrong) => entry.wrong = Some(wrong),
-                },
+                }
             }
         }
     }
 
-    fn say(&mut self, tone: Tone, text: &str) {
+    fn print(&mut self, tone: Tone, text: &str) {
         let (width, style) = self.page();
         let lines: Vec<String> = text.lines().flat_map(|line| style.wrap(tone, line, 1, 2, width)).collect();
         self.show(&lines);
@@ -185,7 +187,7 @@ impl Asker for Terminal {
     }
 
     fn busy(&mut self, what: &str, work: &mut dyn FnMut() -> Result<()>) -> Result<()> {
-        let _quiet = Quiet::begin(true)?;
+        let _quiet = Quiet::start(true)?;
         let bar = indicatif::ProgressBar::new_spinner().with_message(what.to_owned());
         let ticks = if self.style.unicode { "⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏ " } else { "|/-\\ " };
         if let Ok(style) = indicatif::ProgressStyle::with_template(" {spinner} {wide_msg} {elapsed}") {

@@ -9,12 +9,12 @@ use std::collections::VecDeque;
 use std::path::PathBuf;
 
 use super::asker::Interrupted;
-use super::question::{Take, Values};
+use super::question::{ChoiceEffect, Values};
 use super::*;
 use crate::answers::{Create, FencingMethod, Layout, Timing, load};
 use crate::node::Output;
 use crate::node::host_key::HostKey;
-use crate::pair::facts::disk::{Content, Disk, Gap, Part};
+use crate::pair::facts::disk::{Content, Disk, DiskPartition, Gap};
 use crate::pair::facts::link::{Address, Link};
 use crate::pair::network::cable::Cable;
 use crate::ui::report::style::Style;
@@ -45,13 +45,13 @@ fn usual(id: &str) -> Act {
 }
 
 /// A scripted user, who gives the scripted answer to a question with a matching id, and the [`usual`] answer otherwise.
-struct Person {
+struct ScriptedUser {
     script: VecDeque<(&'static str, Act)>,
     asked: Vec<String>,
     said: Vec<String>,
 }
 
-impl Person {
+impl ScriptedUser {
     fn new(script: &[(&'static str, Act)]) -> Self {
         Self { script: script.iter().cloned().collect(), asked: Vec::new(), said: Vec::new() }
     }
@@ -67,8 +67,8 @@ impl Person {
                         .unwrap_or_else(|| panic!("no {word} among {choices:?}")),
                 };
                 match &choice.take {
-                    Take::Values(values) => Ok(values.clone()),
-                    Take::Not(why) => Err(why.clone()),
+                    ChoiceEffect::Values(values) => Ok(values.clone()),
+                    ChoiceEffect::Disabled(why) => Err(why.clone()),
                 }
             }
             Kind::Text { default, check } => {
@@ -80,7 +80,7 @@ impl Person {
     }
 }
 
-impl Asker for Person {
+impl Asker for ScriptedUser {
     fn ask(&mut self, question: &Question, judge: &dyn Fn(&Values) -> Result<(), String>) -> anyhow::Result<Reply> {
         self.asked.push(question.id.clone());
         assert!(!question.why.is_empty(), "{} has no reason", question.id);
@@ -104,7 +104,7 @@ impl Asker for Person {
         }
     }
 
-    fn say(&mut self, _: Tone, text: &str) {
+    fn print(&mut self, _: Tone, text: &str) {
         self.said.push(text.to_owned());
     }
 
@@ -122,7 +122,7 @@ impl Asker for Person {
 }
 
 /// Fake machines.
-struct Toys {
+struct FakeMachines {
     facts: [Facts; 2],
     strange: bool,
     sudo: bool,
@@ -140,63 +140,63 @@ struct Toys {
 
 const KEY: &str = "SHA256:9w0vY0cZf0v4yU5cN1xqk5Y0D1lq3m2u8a7s6d5f4g3";
 
-impl Machines for Toys {
-    fn meet(&mut self, reach: &Reach) -> Result<Meeting, Lost> {
-        if let Reach::Ssh { host, .. } = reach
+impl Machines for FakeMachines {
+    fn check_host_key(&mut self, reach: &Connection) -> Result<KeyStatus, TransportError> {
+        if let Connection::Ssh { host, .. } = reach
             && host == "nobody"
         {
-            return Err(Lost::Unreachable("no SSH server at nobody".to_owned()));
+            return Err(TransportError::Unreachable("no SSH server at nobody".to_owned()));
         }
         let key =
             HostKey { kind: "ssh-ed25519".to_owned(), fingerprint: KEY.to_owned(), line: String::new(), marker: None };
         // A second key, which nobody compares.
         let other = HostKey { kind: "ssh-rsa".to_owned(), fingerprint: "SHA256:other".to_owned(), ..key.clone() };
-        Ok(if self.strange { Meeting::Unknown(vec![key, other]) } else { Meeting::Known })
+        Ok(if self.strange { KeyStatus::Unknown(vec![key, other]) } else { KeyStatus::Known })
     }
 
-    fn accept(&mut self, _: &Reach, key: &HostKey) -> Result<(), Lost> {
+    fn accept(&mut self, _: &Connection, key: &HostKey) -> Result<(), TransportError> {
         self.kept.push(key.fingerprint.clone());
         Ok(())
     }
 
-    fn enter(&mut self, reach: &Reach) -> Result<Output, Lost> {
+    fn log_in(&mut self, reach: &Connection) -> Result<Output, TransportError> {
         if !self.lets_in {
-            return Err(Lost::Auth("Permission denied (publickey)".to_owned()));
+            return Err(TransportError::Auth("Permission denied (publickey)".to_owned()));
         }
         if !self.sudo && !reach.to_string().starts_with("root@") {
             // The wording of the real transport: src/node/wrap.rs.
-            return Err(Lost::Sudo("sudo: a password is required".to_owned()));
+            return Err(TransportError::Sudo("sudo: a password is required".to_owned()));
         }
         Ok(Output::default())
     }
 
-    fn lacks_key(&self, _: &Reach) -> bool {
+    fn lacks_key(&self, _: &Connection) -> bool {
         false
     }
 
-    fn copy_key(&mut self, reach: &Reach, to: machines::Account) -> anyhow::Result<()> {
+    fn copy_key(&mut self, reach: &Connection, to: machines::Account) -> anyhow::Result<()> {
         self.lets_in = true;
         self.copied.push(format!("{reach} {to:?}"));
         Ok(())
     }
 
-    fn probe_bmc(&mut self, _: &Reach, _: &str) -> machines::Protocol {
+    fn probe_bmc(&mut self, _: &Connection, _: &str) -> machines::Protocol {
         self.bmc
     }
 
-    fn bmc_fingerprint(&mut self, _: &Reach, address: &str) -> Option<String> {
+    fn bmc_fingerprint(&mut self, _: &Connection, address: &str) -> Option<String> {
         (!self.trusts_bmcs).then(|| address[address.len() - 1..].repeat(64))
     }
 
-    fn design(&mut self, _: &Reach) -> Option<Design> {
+    fn design(&mut self, _: &Connection) -> Option<Design> {
         self.design
     }
 
-    fn find_cables(&mut self, _: [&Reach; 2], _: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {
+    fn find_cables(&mut self, _: [&Connection; 2], _: &[Vec<String>; 2]) -> Result<Vec<Cable>, TransportError> {
         Ok(self.cables.pop_front().unwrap())
     }
 
-    fn survey(&mut self, _: [&Reach; 2]) -> Result<[Facts; 2], (usize, String)> {
+    fn survey(&mut self, _: [&Connection; 2]) -> Result<[Facts; 2], (usize, String)> {
         self.surveys += 1;
         Ok(self.facts.clone())
     }
@@ -214,13 +214,13 @@ fn facts(name: &str, last: u8) -> Facts {
         default_route,
         ..Link::default()
     };
-    let part = |number: u32, kind: &str, uses: &[&str]| Part {
+    let part = |number: u32, kind: &str, uses: &[&str]| DiskPartition {
         path: format!("/dev/sda{number}"),
         number,
         bytes: 100 << 30,
         content: Content { kind: kind.to_owned(), label: "data".to_owned() },
         uses: uses.iter().map(|word| (*word).to_owned()).collect(),
-        ..Part::default()
+        ..DiskPartition::default()
     };
     Facts {
         hostname: name.to_owned(),
@@ -238,8 +238,8 @@ fn facts(name: &str, last: u8) -> Facts {
     }
 }
 
-fn toys() -> Toys {
-    Toys {
+fn fake_machines() -> FakeMachines {
+    FakeMachines {
         facts: [facts("left", 1), facts("right", 2)],
         strange: false,
         sudo: true,
@@ -255,7 +255,7 @@ fn toys() -> Toys {
 }
 
 /// Runs the wizard and returns the draft.
-fn run(text: &str, toys: &mut Toys, person: &mut Person) -> anyhow::Result<Draft> {
+fn run(text: &str, toys: &mut FakeMachines, person: &mut ScriptedUser) -> anyhow::Result<Draft> {
     let catalog = Catalog::load(None).unwrap();
     let mut wizard = Wizard::new(person, toys, &catalog, false, Draft::new(text, PathBuf::from("/nowhere")));
     wizard.ask()?;
@@ -276,14 +276,14 @@ const IPMI: [(&str, Act); 8] = [
     ("vms[0].image", Say("demo guest")),
 ];
 
-fn script(parts: &[&[(&'static str, Act)]]) -> Person {
-    Person::new(&parts.concat())
+fn script(parts: &[&[(&'static str, Act)]]) -> ScriptedUser {
+    ScriptedUser::new(&parts.concat())
 }
 
 #[test]
 fn few_questions_lead_to_answers_that_the_loader_accepts() {
     let mut person = script(&[&BOTH, &IPMI]);
-    let mut toys = toys();
+    let mut toys = fake_machines();
     let draft = run("", &mut toys, &mut person).unwrap();
     let answers = draft.load().unwrap().answers;
     assert_eq!((answers.nodes[0].name.as_str(), answers.nodes[1].name.as_str()), ("left", "right"));
@@ -312,9 +312,10 @@ fn the_wizard_proposes_watchdogs_after_the_bmcs_and_going_without_takes_a_word()
         ("@second_method", Enter),
         ("witness.ssh", Say("root@nas:2222")),
     ];
-    let draft = run("", &mut toys(), &mut script(&[&BOTH, &IPMI[..6], &second, &IPMI[6..]])).unwrap();
+    let draft = run("", &mut fake_machines(), &mut script(&[&BOTH, &IPMI[..6], &second, &IPMI[6..]])).unwrap();
     let answers = draft.resolved().unwrap().answers;
-    let [FencingMethod::Ipmi { nodes }, FencingMethod::Watchdog { .. }] = answers.fencing.method.single() else {
+    let [FencingMethod::Ipmi { nodes }, FencingMethod::Watchdog { .. }] = answers.fencing.method.individual_methods()
+    else {
         panic!("{}", draft.text())
     };
     assert_eq!((nodes[1].password.reveal(), answers.witness.unwrap().address.as_str()), ("geheim2", "nas"));
@@ -329,7 +330,7 @@ fn machines_without_a_bmc_get_a_witness_and_xen_is_patient() {
         ("hypervisor.kind", Say("Xen")),
     ];
     let mut person = script(&[&BOTH, &witness, &IPMI[6..]]);
-    let answers = run("", &mut toys(), &mut person).unwrap().load().unwrap().answers;
+    let answers = run("", &mut fake_machines(), &mut person).unwrap().load().unwrap().answers;
     assert_eq!((answers.fencing.method.watchdog(), answers.timing), (Some("/dev/watchdog"), Timing::Patient));
     assert_eq!(answers.witness.unwrap().address, "third");
 }
@@ -346,7 +347,7 @@ fn the_proposals_lead_to_a_bridge_and_a_vm_to_log_in_to() {
         ("vms[0].cloud_init.address", Say("10.1.0.50/24")),
         ("vms[0].cloud_init.gateway", Wrong("10.7.0.1", "in the network of")),
     ];
-    let (mut person, mut toys) = (script(&[&BOTH, &IPMI[..7], &login]), toys());
+    let (mut person, mut toys) = (script(&[&BOTH, &IPMI[..7], &login]), fake_machines());
     toys.facts[0].links[0].gateway = Some([10, 1, 0, 254].into());
     let answers = run("", &mut toys, &mut person).unwrap().load().unwrap().answers;
     assert!(person.script.is_empty(), "not reached: {:?}", person.script);
@@ -361,7 +362,7 @@ fn the_proposals_lead_to_a_bridge_and_a_vm_to_log_in_to() {
 #[test]
 fn ctrl_c_and_esc_work_at_every_question() {
     let mut whole = script(&[&BOTH, &IPMI]);
-    let expected = run("", &mut toys(), &mut whole).unwrap().text().to_owned();
+    let expected = run("", &mut fake_machines(), &mut whole).unwrap().text().to_owned();
     for id in whole.asked.clone() {
         let id: &'static str = id.leak();
         let answer = |script: &[(&'static str, Act)]| -> VecDeque<(&'static str, Act)> {
@@ -383,13 +384,13 @@ fn ctrl_c_and_esc_work_at_every_question() {
             }
             all.into()
         };
-        let mut person = Person::new(&[]);
+        let mut person = ScriptedUser::new(&[]);
         person.script = answer(&[(id, CtrlC)]);
-        let error = run("", &mut toys(), &mut person).unwrap_err();
+        let error = run("", &mut fake_machines(), &mut person).unwrap_err();
         assert!(error.is::<Interrupted>(), "{id}");
-        let mut person = Person::new(&[]);
+        let mut person = ScriptedUser::new(&[]);
         person.script = answer(&[(id, Esc)]);
-        assert_eq!(run("", &mut toys(), &mut person).unwrap().text(), expected, "back at {id}");
+        assert_eq!(run("", &mut fake_machines(), &mut person).unwrap().text(), expected, "back at {id}");
     }
 }
 
@@ -419,8 +420,8 @@ fn wrong_answers_are_refused_at_their_question() {
         ("vms[0].memory", Wrong("1", "has no unit")),
         ("vms[0].vcpus", Wrong("0", "not a number of CPUs")),
     ];
-    let mut person = Person::new(wrong);
-    let draft = run("", &mut toys(), &mut person).unwrap();
+    let mut person = ScriptedUser::new(wrong);
+    let draft = run("", &mut fake_machines(), &mut person).unwrap();
     assert!(person.script.is_empty(), "not reached: {:?}", person.script);
     let answers = draft.load().unwrap().answers;
     assert_eq!(answers.nodes[0].erase.as_deref(), Some("S1"));
@@ -429,7 +430,7 @@ fn wrong_answers_are_refused_at_their_question() {
 
 #[test]
 fn strangers_are_shown_and_the_question_stays_when_they_are_refused() {
-    let mut unknown = toys();
+    let mut unknown = fake_machines();
     unknown.strange = true;
     let [left, right] = BOTH;
     let yes = || ("@host_key", Say("Yes"));
@@ -442,7 +443,8 @@ fn strangers_are_shown_and_the_question_stays_when_they_are_refused() {
     assert!(!person.said.iter().any(|text| text.contains("SHA256:other")), "{:?}", person.said);
     // Enter alone means no, and so does Esc.
     for no in [Enter, Esc, Say("No")] {
-        let mut person = Person::new(&[("nodes[0].ssh", Say("root@a")), ("@host_key", no), ("nodes[0].ssh", CtrlC)]);
+        let mut person =
+            ScriptedUser::new(&[("nodes[0].ssh", Say("root@a")), ("@host_key", no), ("nodes[0].ssh", CtrlC)]);
         assert!(run("", &mut unknown, &mut person).unwrap_err().is::<Interrupted>());
         assert_eq!(person.asked, ["nodes[0].ssh", "@host_key", "nodes[0].ssh"]);
         assert!(person.said.iter().any(|text| text.contains("was not accepted; nothing was sent")));
@@ -451,7 +453,7 @@ fn strangers_are_shown_and_the_question_stays_when_they_are_refused() {
 
 #[test]
 fn a_machine_without_hardware_virtualization_is_offered_emulation() {
-    let mut machines = toys();
+    let mut machines = fake_machines();
     machines.facts[1].cpu.flags.insert("sse2".to_owned());
     let mut person = script(&[&BOTH, &IPMI[..6], &[("hypervisor.kind", Say("Emulation"))], &IPMI[6..]]);
     assert_eq!(run("", &mut machines, &mut person).unwrap().get("hypervisor.accelerator").as_deref(), Some("tcg"));
@@ -470,7 +472,7 @@ fn a_secret_is_never_typed_where_it_is_visible() {
         ("fencing.right", Say("ip=10.9.0.1 plug=2 passwd=file:/x ssh_key_file=/root/key")),
     ];
     let mut person = script(&[&BOTH, agent, &IPMI[6..]]);
-    let draft = run("", &mut toys(), &mut person).unwrap();
+    let draft = run("", &mut fake_machines(), &mut person).unwrap();
     assert!(person.script.is_empty(), "not reached: {:?}", person.script);
     assert_eq!(draft.get("fencing.left.passwd").as_deref(), Some("env:NAME"));
     assert_eq!(draft.get("fencing.right.ssh_key_file").as_deref(), Some("/root/key"));
@@ -487,7 +489,7 @@ fn a_secret_is_never_typed_where_it_is_visible() {
         (right, Say("PATH")),
     ];
     let mut person = script(&[&BOTH, env, &IPMI[6..]]);
-    let draft = run("", &mut toys(), &mut person).unwrap();
+    let draft = run("", &mut fake_machines(), &mut person).unwrap();
     assert!(person.script.is_empty(), "not reached: {:?}", person.script);
     assert_eq!(draft.get("fencing.right.password").as_deref(), Some("env:PATH"));
     assert!(draft.files.is_empty());

@@ -1,14 +1,14 @@
 //! Questions about the virtual machines.
 
 use super::question::{Choice, Question};
-use super::{Known, bridges, cloud, design, disks};
+use super::{QuestionContext, bridges, cloud, design, disks};
 use crate::answers::edit::EMPTY_LIST;
 use crate::answers::load::form;
 
 const PART: &str = "Virtual machines";
 
 /// Asks for the hypervisor, unless the answers name it.
-pub(super) fn hypervisor(known: &Known<'_>) -> Option<Question> {
+pub(super) fn hypervisor(known: &QuestionContext<'_>) -> Option<Question> {
     const KEY: &str = "hypervisor.kind";
     let mut choices = vec![
         Choice::value("KVM: needs no reboot, and runs any guest, Windows with a TPM too", KEY, "kvm"),
@@ -41,13 +41,13 @@ pub(super) fn hypervisor(known: &Known<'_>) -> Option<Question> {
 }
 
 /// The next question about VMs. If the file already lists VMs, no more are offered.
-pub(super) fn vms(known: &Known<'_>) -> Option<Question> {
+pub(super) fn vms(known: &QuestionContext<'_>) -> Option<Question> {
     let draft = known.draft;
     let count = draft.count("vms");
     if !draft.has("@vms") && draft.has("vms") {
         return None;
     }
-    if let Some(question) = count.checked_sub(1).and_then(|last| one(known, last)) {
+    if let Some(question) = count.checked_sub(1).and_then(|last| next_vm_question(known, last)) {
         return Some(question);
     }
     let (text, choices) = match draft.get("@vms").as_deref() {
@@ -74,21 +74,21 @@ pub(super) fn vms(known: &Known<'_>) -> Option<Question> {
     Some(Question::choose("@vms", PART, text, choices).because(known.step("vms", "vms")))
 }
 
-fn name(known: &Known<'_>, count: usize) -> Question {
+fn name(known: &QuestionContext<'_>, count: usize) -> Question {
     let default = format!("vm{:02}", count + 1);
     Question::text(format!("vms[{count}].name"), PART, "Name of the virtual machine", Some(default))
         .because(known.step("vms", "vms[].name"))
 }
 
 /// The next open question about VM number `n`.
-fn one(known: &Known<'_>, n: usize) -> Option<Question> {
+fn next_vm_question(known: &QuestionContext<'_>, n: usize) -> Option<Question> {
     let draft = known.draft;
     let of = |key: &str| format!("vms[{n}].{key}");
     let why = |key: &str| known.step("vms", &format!("vms[].{key}"));
     let missing = |key: &str| !draft.has(&of(key));
     let name = draft.get(&of("name"))?;
     if missing("image") && missing("from") && missing("config") {
-        return Some(start(known, n, &name));
+        return Some(source_question(known, n, &name));
     }
     let made = missing("config");
     let demo = draft.get(&of("image")).is_some_and(|image| image.eq_ignore_ascii_case("demo"));
@@ -139,7 +139,7 @@ fn one(known: &Known<'_>, n: usize) -> Option<Question> {
 }
 
 /// Asks what a VM is created from, and then for the location of that source.
-fn start(known: &Known<'_>, n: usize, name: &str) -> Question {
+fn source_question(known: &QuestionContext<'_>, n: usize, name: &str) -> Question {
     let of = |key: &str| format!("vms[{n}].{key}");
     let why = |key: &str| known.step("vms", &format!("vms[].{key}"));
     let kvm = known.draft.get("hypervisor.kind").as_deref() == Some("kvm");
@@ -151,8 +151,8 @@ fn start(known: &Known<'_>, n: usize, name: &str) -> Question {
                 Choice::value("a tiny demo guest, to watch it move", of("image"), "demo"),
                 Choice::value("the disk image of an existing guest, in any format", note.as_str(), "from"),
                 Choice::value("an empty disk", of("image"), "blank"),
-                if disks::mirrored(known) {
-                    Choice::not(format!("my own {own}"), "after the install: hapair vm add NAME --from FILE")
+                if disks::is_drbd_per_vm(known) {
+                    Choice::disabled(format!("my own {own}"), "after the install: hapair vm add NAME --from FILE")
                 } else {
                     Choice::value(format!("my own {own}, on the first machine"), note.as_str(), "config")
                 },
@@ -160,7 +160,7 @@ fn start(known: &Known<'_>, n: usize, name: &str) -> Question {
             choices.push(Choice::value("the ISO of a Linux installer", note.as_str(), "iso"));
             let label = "a cloud image, which you log in to with your SSH key";
             if bridges::available(known).is_empty() {
-                choices.push(Choice::not(label, "it needs a bridge"));
+                choices.push(Choice::disabled(label, "it needs a bridge"));
             } else {
                 // A rehearsal's machines can't download images, so a cloud image is not the default there.
                 choices.insert(if known.lab { choices.len() } else { 0 }, Choice::value(label, note.as_str(), "cloud"));

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use hapair::answers::load::{self, Loaded};
-use hapair::answers::{FencingMethod, Problems, Reach, Secrets};
+use hapair::answers::{Connection, FencingMethod, Problems, Secrets};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::TestRunner;
@@ -131,8 +131,8 @@ fn what_means_one_thing_only_is_taken() {
 #[test]
 fn a_port_is_only_what_was_typed() {
     let port = |login: &str| match read(&changed("root@192.0.2.1", login)).unwrap().answers.nodes[0].ssh.clone() {
-        Reach::Ssh { port, .. } => port,
-        Reach::Local => panic!("local"),
+        Connection::Ssh { port, .. } => port,
+        Connection::Local => panic!("local"),
     };
     assert_eq!((port("root@node"), port("root@node:22"), port("root@node:2222")), (None, Some(22), Some(2222)));
 }

@@ -1,5 +1,5 @@
 use hapair::pair::guest::Language;
-use hapair::pair::guest::taken;
+use hapair::pair::guest::imported;
 
 use super::{WINDOWS, assert_has, assert_lacks, on_pair};
 
@@ -13,8 +13,8 @@ pub(super) fn domain(elements: &str, devices: &str) -> String {
 
 /// The domain on the pair, and the changes that the import reports.
 fn imported(text: &str) -> (String, String) {
-    let (stored, changes) = taken::prepare(Language::Libvirt, text).unwrap();
-    let more = taken::describe(Language::Libvirt, &stored).unwrap().changes;
+    let (stored, changes) = imported::prepare(Language::Libvirt, text).unwrap();
+    let more = imported::describe(Language::Libvirt, &stored).unwrap().changes;
     (on_pair(&stored, None), [changes, more].concat().join("\n"))
 }
 
@@ -49,8 +49,8 @@ fn a_card_of_open_vswitch_becomes_a_plain_one_that_needs_a_bridge_in_its_vlan() 
     let (running, said) = imported(&domain("", card));
     assert_lacks(&running, &["vlan", "virtualport"]);
     assert_has(&said, &["VLAN 7 and 8", "openvswitch"]);
-    let (stored, _) = taken::prepare(Language::Libvirt, &domain("", card)).unwrap();
-    assert_eq!(taken::describe(Language::Libvirt, &stored).unwrap().interfaces, [(None, None)]);
+    let (stored, _) = imported::prepare(Language::Libvirt, &domain("", card)).unwrap();
+    assert_eq!(imported::describe(Language::Libvirt, &stored).unwrap().interfaces, [(None, None)]);
 }
 
 #[test]
@@ -74,11 +74,11 @@ fn only_a_named_processor_model_stays() {
         let (running, said) = imported(&domain(cpu, ""));
         assert_has(&running, &["<cpu mode='host-model'/>"]);
         assert_has(&said, &["the pair's processor model"]);
-        let (stored, _) = taken::prepare(Language::Libvirt, &domain(cpu, "")).unwrap();
+        let (stored, _) = imported::prepare(Language::Libvirt, &domain(cpu, "")).unwrap();
         assert_has(&on_pair(&stored, Some(&["aes"])), &["kvm64", "name='aes'"]);
     }
     let named = "<cpu mode='custom'><model>Haswell</model></cpu>";
-    let (stored, _) = taken::prepare(Language::Libvirt, &domain(named, "")).unwrap();
+    let (stored, _) = imported::prepare(Language::Libvirt, &domain(named, "")).unwrap();
     assert_has(&on_pair(&stored, Some(&["aes"])), &[named]);
 }
 

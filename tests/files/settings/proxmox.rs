@@ -1,6 +1,6 @@
 use hapair::features::import::protocol::Candidate;
 use hapair::pair::guest::Language;
-use hapair::pair::guest::taken::{self, proxmox};
+use hapair::pair::guest::imported::{self, proxmox};
 
 use super::{WINDOWS, assert_has, assert_lacks, on_pair};
 
@@ -29,7 +29,7 @@ fn every_disk_and_card_is_kept_or_named() {
     assert_eq!(disks, ["scsi2 lvm:a raw", "scsi10 local:7/b.qcow2 qcow2"]);
     assert_eq!(guest.changes, ["its CD local:iso/a.iso is left behind", "its unused0 is left behind: lvm:c"]);
     assert_eq!(guest.uefi_variables.as_deref(), Some("lvm:vm-7-disk-0"));
-    let read = taken::describe(Language::Libvirt, &guest.definition).unwrap();
+    let read = imported::describe(Language::Libvirt, &guest.definition).unwrap();
     assert_eq!((read.memory_mib, read.vcpus, read.uefi), (Some(2048), Some(4), true));
     assert_eq!(read.interfaces[1], (None, Some("bc:24:11:00:00:02".to_owned())));
     let parts = [

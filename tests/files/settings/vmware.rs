@@ -1,5 +1,5 @@
 use hapair::features::import::protocol::Candidate;
-use hapair::pair::guest::taken::{ovf, vmx};
+use hapair::pair::guest::imported::{ovf, vmx};
 
 use super::{WINDOWS, assert_has, assert_lacks, on_pair};
 
@@ -15,7 +15,7 @@ fn remote(more: &str) -> Candidate {
 }
 
 /// The messages of `vm import` and of `vm add --from`.
-fn said(more: &str) -> [String; 2] {
+fn messages(more: &str) -> [String; 2] {
     let guest = remote(more);
     let local = vmx::describe("a.vmx", &format!("{USUAL}{more}")).unwrap();
     [[guest.changes, guest.obstacles].concat().join("\n"), local.changes.join("\n")]
@@ -23,7 +23,7 @@ fn said(more: &str) -> [String; 2] {
 
 #[test]
 fn an_unknown_key_or_device_is_named_and_bookkeeping_is_not() {
-    for text in said("") {
+    for text in messages("") {
         assert_lacks(&text, &["not kept", "floppy"]);
     }
     for (line, named) in [
@@ -37,7 +37,7 @@ fn an_unknown_key_or_device_is_named_and_bookkeeping_is_not() {
         ("ethernet0.present = TRUE\nethernet0.networkName = \"DMZ\"", "port group \"DMZ\""),
         ("ethernet0.present = TRUE\nethernet0.startConnected = FALSE", "unplugged"),
     ] {
-        for text in said(line) {
+        for text in messages(line) {
             assert_has(&text, &[named]);
         }
     }
@@ -54,7 +54,7 @@ fn what_ties_it_to_its_host_or_another_guest_is_an_obstacle() {
         ("scsi0:1.sharing = \"multi-writer\"", "scsi0:1 is shared"),
     ] {
         assert_has(&remote(line).obstacles.concat(), &[named]);
-        assert_has(&said(line)[1], &[named]);
+        assert_has(&messages(line)[1], &[named]);
     }
 }
 

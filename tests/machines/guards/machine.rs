@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::{Arc, Mutex};
 
 use hapair::node::local::Local;
-use hapair::node::{At, Cmd, Lost, Node, Output, Pair, Transport};
+use hapair::node::{At, Cmd, Node, Output, Pair, Transport, TransportError};
 use hapair::plan::action::entry::Entry;
 use hapair::plan::step::Step;
 use hapair::plan::{Plan, PlannedAction, PlannedStep};
@@ -24,14 +24,14 @@ pub(crate) fn sh(script: &str, args: &[&str]) -> String {
 }
 
 /// A transport that runs commands with one node's /var/lib and host name.
-struct Own {
+struct NodeTransport {
     local: Local,
     lib: PathBuf,
     name: String,
 }
 
-impl Transport for Own {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+impl Transport for NodeTransport {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         const ENTER: &str = "mount --bind \"$1\" /var/lib && hostname \"$2\" && shift 2 && exec \"$@\"";
         // Run one command at a time: the two nodes share a kernel here, so a device that one node opens would look busy
         // to the other.
@@ -46,9 +46,9 @@ impl Transport for Own {
 
 /// Records all events.
 #[derive(Default)]
-struct Kept(Vec<Event>);
+struct EventRecorder(Vec<Event>);
 
-impl Sink for Kept {
+impl Sink for EventRecorder {
     fn event(&mut self, event: &Event) -> anyhow::Result<()> {
         self.0.push(event.clone());
         Ok(())
@@ -66,7 +66,10 @@ impl Nodes {
         let nodes = ["node1", "node2"].map(|name| {
             let lib = folder.join(name);
             fs::create_dir_all(lib.join("drbd")).unwrap();
-            Node { name: name.to_owned(), transport: Arc::new(Own { local: Local::new(), lib, name: name.to_owned() }) }
+            Node {
+                name: name.to_owned(),
+                transport: Arc::new(NodeTransport { local: Local::new(), lib, name: name.to_owned() }),
+            }
         });
         Self { folder, pair: Pair(nodes) }
     }
@@ -92,7 +95,7 @@ impl Nodes {
         let planned = PlannedAction { id: format!("1-{}", action.kind()), vm: None, instances: [Some(action), None] };
         let plan =
             Plan { steps: vec![PlannedStep { step, skipped: None, actions: vec![planned] }], hash: String::new() };
-        let sink = Mutex::new(Kept::default());
+        let sink = Mutex::new(EventRecorder::default());
         match Engine::new(&self.pair, &sink, &Cancel::default(), String::new()).run(&plan, None) {
             Ok(Ended::Done { changed }) => Ok(changed),
             Ok(Ended::Interrupted | Ended::Rebooting) => panic!("nobody interrupted it"),

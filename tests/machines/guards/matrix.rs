@@ -79,7 +79,7 @@ pub(crate) fn refused(result: Result<usize, Box<Failure>>, words: &[&str]) -> Fa
 }
 
 /// The saved head and tail of the erased device.
-fn kept(nodes: &Nodes, name: &str) -> [Vec<u8>; 2] {
+fn saved_ends(nodes: &Nodes, name: &str) -> [Vec<u8>; 2] {
     ["head", "tail"].map(|end| std::fs::read(nodes.record(At::First).join(format!("erased-{name}-1.{end}"))).unwrap())
 }
 
@@ -152,7 +152,7 @@ fn on_backing(nodes: &Nodes, name: &str, script: &str, word: &str) {
                     cells.push("ok: allowed, there is nothing to write".to_owned());
                 } else {
                     assert_eq!(changed, 1);
-                    assert_eq!(kept(nodes, "r0"), ends, "{name}: what was kept is not what was there");
+                    assert_eq!(saved_ends(nodes, "r0"), ends, "{name}: what was kept is not what was there");
                     let found = sh("wipefs -n -p \"$1\"", &[&disk.device]);
                     assert!(found.lines().count() == 1 && found.ends_with(",drbd"), "{name}: {found}");
                     cells.push("ok: done, first and last MiB kept".to_owned());
@@ -204,7 +204,7 @@ fn on_drbd(nodes: &Nodes, name: &str, script: &str, word: &str) {
         let result = nodes.run(&filesystem([&disks[0], &disks[1]], [&erase[0], &erase[1]]));
         if consent == "right" {
             assert_eq!(result.unwrap_or_else(|failure| panic!("{name}, filesystem: {failure}")), 1);
-            let kept = kept(nodes, "r0-filesystem");
+            let kept = saved_ends(nodes, "r0-filesystem");
             assert_eq!(kept[0], ends[0], "{name}: what was kept is not what was there");
             assert_eq!(kept[1][..MIB], ends[1][..], "{name}: what was kept is not what was there");
             let found = sh("wipefs -n -p /dev/drbd0", &[]);

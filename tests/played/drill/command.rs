@@ -7,16 +7,16 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use hapair::answers::FencingMethod;
-use hapair::command::drill::{Options, on};
-use hapair::drill::injector::Nobody;
-use hapair::drill::unfinished::Unfinished;
+use hapair::command::drill::{Options, run_with};
+use hapair::drill::injector::NoInjector;
+use hapair::drill::unfinished::UnfinishedDrill;
 use hapair::plan::secrets::Secrets;
 use hapair::run::failure::Failure;
 use hapair::run::outcome::{Outcome, Part};
 use hapair::ui::report::Format;
 use serde_json::Value;
 
-use super::model::Stage;
+use super::model::Fixture;
 
 const SCENE: &str = "HAPAIR_TEST_SCENE";
 
@@ -31,7 +31,7 @@ fn child_that_drills() {
         std::process::exit(99);
     });
     let resumed = scene == "resumed";
-    let stage = Stage::with(|answers| {
+    let stage = Fixture::with(|answers| {
         // Fencing by SSH can't handle the loss of both links.
         if !resumed {
             answers.fencing.method = FencingMethod::Ssh;
@@ -43,7 +43,7 @@ fn child_that_drills() {
         "unhealthy" => stage.model.lock().unwrap().standby = Some(1),
         "drifted" => {
             stage.model.lock().unwrap().has_record = true;
-            hapair::run::state::keep(&setup.state, "secrets.json", &Secrets::placeholders()).unwrap();
+            hapair::run::state::save_json(&setup.state, "secrets.json", &Secrets::placeholders()).unwrap();
         }
         "nobody consents" => confirm = None,
         "at work" => {
@@ -54,12 +54,12 @@ fn child_that_drills() {
         "resumed" => {
             stage.model.lock().unwrap().device_down = true;
             let outcomes = vec![Outcome::skipped(Part::Power, "no fencing device runs on node1")];
-            let kept = Unfinished { running: Some(Part::Panic), outcomes, ..Unfinished::new() };
-            kept.keep(&setup.state).unwrap();
+            let kept = UnfinishedDrill { running: Some(Part::Panic), outcomes, ..UnfinishedDrill::new() };
+            kept.save(&setup.state).unwrap();
         }
         _ => {}
     }
-    let hand = RefCell::new(Nobody);
+    let hand = RefCell::new(NoInjector);
     let options = Options {
         only: if resumed { &[Part::Power] } else { &[Part::BothLinks, Part::Standby] },
         report: None,
@@ -76,7 +76,7 @@ fn child_that_drills() {
         ground: None,
         hand: &hand,
     };
-    let code = on(setup, &|| Ok(stage.pair.clone()), &options).unwrap_or_else(|error| {
+    let code = run_with(setup, &|| Ok(stage.pair.clone()), &options).unwrap_or_else(|error| {
         eprintln!("{error}");
         error.downcast_ref::<Failure>().unwrap().exit
     });

@@ -5,20 +5,20 @@ use std::time::Duration;
 
 use hapair::drill::injector::Plug;
 use hapair::drill::run::Stop;
-use hapair::drill::unfinished::Unfinished;
+use hapair::drill::unfinished::UnfinishedDrill;
 use hapair::run::outcome::{Outcome, Part, Verdict};
 
-use super::model::Stage;
+use super::model::Fixture;
 
-fn done(stage: &Stage, part: Part) -> Outcome {
-    let mut kept = Unfinished::new();
+fn done(stage: &Fixture, part: Part) -> Outcome {
+    let mut kept = UnfinishedDrill::new();
     stage.drill(|drill| drill.all(&[part], &mut kept)).unwrap();
     kept.outcomes.remove(0)
 }
 
 #[test]
 fn a_power_cut_is_over_when_that_node_has_booted_anew() {
-    let outcome = done(&Stage::new(), Part::Power);
+    let outcome = done(&Fixture::new(), Part::Power);
     assert_eq!(outcome.verdict, Verdict::Passed, "{outcome:?}");
     assert_eq!(outcome.booted, ["node1"]);
     assert_eq!(outcome.served_by, ["node1", "node2"]);
@@ -28,7 +28,7 @@ fn a_power_cut_is_over_when_that_node_has_booted_anew() {
 #[test]
 fn a_cut_of_everything_ends_in_fencing_and_a_split_brain_is_never_passed_even_when_it_was_mended_by_then() {
     let cut = |writes_apart: bool, by_hand: bool| {
-        let mut stage = Stage::new();
+        let mut stage = Fixture::new();
         stage.capabilities.fencing_apart = Ok(());
         stage.model.lock().unwrap().writes_apart = writes_apart;
         stage.pulled = by_hand.then(Arc::default);
@@ -58,9 +58,9 @@ fn a_cut_of_everything_ends_in_fencing_and_a_split_brain_is_never_passed_even_wh
 
 #[test]
 fn a_vm_that_is_killed_has_to_be_started_again_before_anything_else_is() {
-    let stage = Stage::new();
+    let stage = Fixture::new();
     let (cancel, model) = (stage.cancel.clone(), Arc::clone(&stage.model));
-    let mut kept = Unfinished::new();
+    let mut kept = UnfinishedDrill::new();
     let (ended, starts) = stage.drill(|drill| {
         std::thread::scope(|scope| {
             let next = scope.spawn(|| {

@@ -9,12 +9,12 @@ use hapair::answers::Answers;
 use hapair::answers::lab::EMULATED_CLOCK_RATE;
 use hapair::answers::load::{Secrets, text};
 use hapair::drill::capabilities::Capabilities;
-use hapair::drill::injector::{FaultInjector, Nobody, Plug};
+use hapair::drill::injector::{FaultInjector, NoInjector, Plug};
 use hapair::drill::mirror::Mirror;
 use hapair::drill::run::Drill;
 use hapair::drill::watch::Watch;
-use hapair::node::scripted::{Scripted, fails, says};
-use hapair::node::{Cmd, Effect, Lost, Node, Output, Pair};
+use hapair::node::scripted::{Scripted, fails, succeeds};
+use hapair::node::{Cmd, Effect, Node, Output, Pair, TransportError};
 use hapair::run::cancel::Cancel;
 use hapair::run::event::Event;
 use hapair::run::setup::{GlobalOptions, Setup};
@@ -97,7 +97,7 @@ impl Model {
     }
 
     /// Advances the simulation: the service moves to an allowed node, and the counter catches up.
-    fn go_on(&mut self) {
+    fn advance(&mut self) {
         if let Some(away) = self.standby.or(self.banned)
             && away == self.host
         {
@@ -218,10 +218,10 @@ impl Model {
         format!("{version} 0: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate C r-----\n    oos:0\n")
     }
 
-    fn answer(&mut self, node: usize, cmd: &Cmd) -> Result<Output, Lost> {
-        self.go_on();
+    fn answer(&mut self, node: usize, cmd: &Cmd) -> Result<Output, TransportError> {
+        self.advance();
         if self.gone[node] > self.time() {
-            return Err(Lost::Unreachable("it is off".to_owned()));
+            return Err(TransportError::Unreachable("it is off".to_owned()));
         }
         let words: Vec<&str> = cmd.argv.iter().map(String::as_str).collect();
         let script = words.get(2).copied().unwrap_or_default();
@@ -232,81 +232,81 @@ impl Model {
             ["sh", _, _, _, id, _, from, _] if script.ends_with("apply \"$@\"") => {
                 let ban = if *id == "vm01" { &mut self.vm_banned } else { &mut self.banned };
                 *ban = Some(usize::from(*from == "node2"));
-                self.go_on();
+                self.advance();
                 (self.banned, self.vm_banned) = (None, None);
-                says("")
+                succeeds("")
             }
             ["sh", _, _, _, id, to, _, _] if script.ends_with("check \"$@\"") => {
                 let host = if *id == "vm01" { self.vm_host } else { self.host };
-                if *to == format!("node{}", host + 1) { says("") } else { fails(1, "") }
+                if *to == format!("node{}", host + 1) { succeeds("") } else { fails(1, "") }
             }
-            ["sh", ..] if script.ends_with("progress \"$@\"") => says(""),
-            ["crm_mon", ..] => says(self.crm_mon()),
+            ["sh", ..] if script.ends_with("progress \"$@\"") => succeeds(""),
+            ["crm_mon", ..] => succeeds(self.crm_mon()),
             ["sh", ..] if script.contains("crm_simulate") => {
-                says(format!("Revised Cluster Status:\n * vm01 (ocf:heartbeat:Xen): Started node{}\n", node + 1))
+                succeeds(format!("Revised Cluster Status:\n * vm01 (ocf:heartbeat:Xen): Started node{}\n", node + 1))
             }
-            ["uname", ..] => says(format!("node{} 6.1.0-56-amd64 x86_64\n", node + 1)),
-            ["cat", "/proc/mounts"] => says("/dev/drbd0 /drbd0 ocfs2 rw,noatime 0 0\n"),
-            ["cat", "/proc/loadavg"] => says("0.1 0.1 0.1 1/99 1\n"),
-            ["cat", path] if path.ends_with("boot_id") => says(format!("boot-{}-of-{node}\n", self.boots[node])),
+            ["uname", ..] => succeeds(format!("node{} 6.1.0-56-amd64 x86_64\n", node + 1)),
+            ["cat", "/proc/mounts"] => succeeds("/dev/drbd0 /drbd0 ocfs2 rw,noatime 0 0\n"),
+            ["cat", "/proc/loadavg"] => succeeds("0.1 0.1 0.1 1/99 1\n"),
+            ["cat", path] if path.ends_with("boot_id") => succeeds(format!("boot-{}-of-{node}\n", self.boots[node])),
             ["crm_standby", "-v", ..] => {
                 self.standby = Some(node);
-                says("")
+                succeeds("")
             }
             ["crm_resource", "--cleanup"] => {
                 self.device_down = false;
-                says("")
+                succeeds("")
             }
             ["stonith_admin", "--cleanup", "--history", "node2"] => {
                 self.unfenced = false;
-                says("")
+                succeeds("")
             }
             ["sh", ..] if script.contains("cibadmin -D --xpath \"//rsc_location[@id='drbd-fence-by-handler-") => {
                 self.forbidden = false;
-                says("")
+                succeeds("")
             }
             ["cibadmin", "-M", ..] => {
                 self.counter = true;
-                says("")
+                succeeds("")
             }
             ["perl", ..] => {
                 let mine = self.acks.iter().filter(|ack| ack.node == node && self.counter);
-                says(
+                succeeds(
                     mine.map(|ack| format!("ack {} boot_id {} at {}\n", ack.number, id(ack.start), ack.seconds))
                         .collect::<String>(),
                 )
             }
             ["sh", ..] if script.contains("sysrq-trigger") => {
                 self.end(node);
-                says("")
+                succeeds("")
             }
             ["sh", ..] if script.contains("# link.sh") => {
                 self.cut(node);
-                says("")
+                succeeds("")
             }
             ["sh", ..] if script.contains("unlink.sh") => {
                 self.whole();
-                says("")
+                succeeds("")
             }
             ["sh", ..] if script.contains("xl destroy") => {
                 self.vm_dead = Some(self.time());
-                says("")
+                succeeds("")
             }
             ["sh", ..] if script.contains("//primitive[@id") => fails(1, ""),
             ["sh", ..] if script.contains("remove.sh") => {
                 self.counter = false;
-                says("")
+                succeeds("")
             }
             ["sh", ..] if script.contains("mend.sh") => {
                 if self.standby == Some(node) {
                     self.standby = None;
-                    return Ok(says(format!("node{} is out of standby again\n", node + 1)));
+                    return Ok(succeeds(format!("node{} is out of standby again\n", node + 1)));
                 }
-                says("")
+                succeeds("")
             }
             ["sh", ..] if script.contains("cli-ban-") => {
                 (self.banned, self.vm_banned) = (None, None);
-                says("")
+                succeeds("")
             }
             ["sh", ..] if script.contains("A node's record") => {
                 let busy = self.at_work > 0;
@@ -315,15 +315,15 @@ impl Model {
                     "record hapair-record=1\nrecord cluster=xencluster\nrecord install=played\nrecord node=node{}\n",
                     node + 1
                 );
-                says(
+                succeeds(
                     [if self.has_record { record.as_str() } else { "" }, if busy { "order 4711\n" } else { "" }]
                         .concat(),
                 )
             }
-            ["sh", ..] if script.contains("exec awk") => says(self.on_disk()),
-            ["sh", ..] if script.contains("/proc/drbd") => says(self.drbd(node)),
-            ["sh", ..] if cmd.effect == Effect::Read => says("none\n"),
-            _ => says(""),
+            ["sh", ..] if script.contains("exec awk") => succeeds(self.on_disk()),
+            ["sh", ..] if script.contains("/proc/drbd") => succeeds(self.drbd(node)),
+            ["sh", ..] if cmd.effect == Effect::Read => succeeds("none\n"),
+            _ => succeeds(""),
         })
     }
 
@@ -361,7 +361,7 @@ fn short(cmd: &Cmd) -> String {
 }
 
 /// A simulated pair to run a drill on.
-pub struct Stage {
+pub struct Fixture {
     pub model: Arc<Mutex<Model>>,
     pub setup: Setup,
     pub pair: Pair,
@@ -377,13 +377,13 @@ pub struct Stage {
 pub type Pulled = Arc<Mutex<Vec<(Plug, bool)>>>;
 
 /// A fault injector that pulls the cables of the first simulated machine.
-struct Mine {
+struct CablePuller {
     pulled: Pulled,
     model: Arc<Mutex<Model>>,
 }
 
-impl FaultInjector for Mine {
-    fn pulls(&self) -> bool {
+impl FaultInjector for CablePuller {
+    fn can_unplug(&self) -> bool {
         true
     }
 
@@ -399,7 +399,7 @@ impl FaultInjector for Mine {
     }
 }
 
-impl Stage {
+impl Fixture {
     /// The tutorial's pair, healthy.
     pub fn new() -> Self {
         Self::with(|_| ())
@@ -413,8 +413,8 @@ impl Stage {
         "debian-12".clone_into(&mut answers.platform);
         change(&mut answers);
         let folder = tempfile::tempdir().unwrap();
-        let places = GlobalOptions { state_dir: Some(folder.path().into()), ..GlobalOptions::default() };
-        let setup = Setup::new(answers, places).unwrap();
+        let global_options = GlobalOptions { state_dir: Some(folder.path().into()), ..GlobalOptions::default() };
+        let setup = Setup::new(answers, global_options).unwrap();
         std::fs::create_dir_all(&setup.state).unwrap();
         let clock_rate = if setup.answers.emulated() { EMULATED_CLOCK_RATE } else { 1.0 };
         let mut model = Model { began: Some(Instant::now()), clock_rate, ..Model::default() };
@@ -422,7 +422,7 @@ impl Stage {
         let model = Arc::new(Mutex::new(model));
         let node = |number: usize| {
             let model = Arc::clone(&model);
-            let answer = move |cmd: &Cmd| -> Result<Output, Lost> {
+            let answer = move |cmd: &Cmd| -> Result<Output, TransportError> {
                 let output = model.lock().unwrap().answer(number, cmd);
                 // The disk's content is reported a while after it was read, and the counter keeps running meanwhile.
                 if cmd.argv.get(2).is_some_and(|script| script.contains("exec awk")) {
@@ -460,8 +460,9 @@ impl Stage {
             self.events.lock().unwrap().push(event.clone());
             Ok(())
         };
-        let nobody = RefCell::new(Nobody);
-        let mine = self.pulled.clone().map(|pulled| RefCell::new(Mine { pulled, model: Arc::clone(&self.model) }));
+        let nobody = RefCell::new(NoInjector);
+        let mine =
+            self.pulled.clone().map(|pulled| RefCell::new(CablePuller { pulled, model: Arc::clone(&self.model) }));
         let hand: &RefCell<dyn FaultInjector> = match &mine {
             Some(mine) => mine,
             None => &nobody,

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Arc, LazyLock, Mutex};
 
-use hapair::node::{Cmd, Effect, Lost, Output, Transport, batch};
+use hapair::node::{Cmd, Effect, Output, Transport, TransportError, batch};
 
 /// Programs that a minimal Ubuntu 7.10 has and that the scripts may use. Later programs (`lsblk`, `wipefs`, `timeout`,
 /// `truncate`, `sha256sum`, `systemctl`) are absent. docs/platforms.md documents this rule.
@@ -23,7 +23,7 @@ pub(crate) const ORDINARY: &[&str] = &[
 ];
 
 /// Programs that `tools.sh` simulates.
-pub(crate) const PLAYED: &[&str] = &[
+pub(crate) const SIMULATED: &[&str] = &[
     "apt-get",
     "blkid",
     "blockdev",
@@ -160,7 +160,7 @@ impl Stage {
         let install =
             Command::new("install").args(["-m", "755"]).arg(&self.tools).arg(root.join("stage/tool")).status();
         assert!(install.unwrap().success());
-        for program in PLAYED {
+        for program in SIMULATED {
             symlink("/stage/tool", root.join("usr/sbin").join(program)).unwrap();
         }
         for program in ORDINARY {
@@ -322,8 +322,8 @@ impl Wire {
 }
 
 impl Transport for Wire {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
-        let lost = || Lost::Dropped("cut by the test".to_owned());
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
+        let lost = || TransportError::Dropped("cut by the test".to_owned());
         if cmd.effect == Effect::Read {
             return Ok(self.stage.run(self.name, cmd));
         }
@@ -343,7 +343,7 @@ impl Transport for Wire {
         if cut.is_some() { Err(lost()) } else { Ok(output) }
     }
 
-    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
         batch::exec(self, reads)
     }
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use hapair::exit;
-use hapair::node::{At, Cmd, Effect, Lost, Node, Output, Pair, Transport};
+use hapair::node::{At, Cmd, Effect, Node, Output, Pair, Transport, TransportError};
 use hapair::run::cancel::Cancel;
 use hapair::run::engine::{Ended, Engine};
 use hapair::run::failure::Failure;
@@ -14,20 +14,20 @@ use tempfile::TempDir;
 
 use super::kill::run;
 use super::model::Model;
-use super::whole::Whole;
+use super::whole::ReferenceRun;
 use super::{RESUME, folder, plan};
 
 /// A transport to a simulated node that fails at write number `at`, before or after the write takes effect.
-struct Breaks {
+struct FailingTransport {
     inner: Arc<dyn Transport>,
     writes: AtomicUsize,
     at: usize,
     after: bool,
-    lost: Lost,
+    lost: TransportError,
 }
 
-impl Transport for Breaks {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+impl Transport for FailingTransport {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         // A reboot always breaks the connection, so a lost connection is not a failure there.
         let ends = ["systemd-run", "stonith_admin --reboot", "the cluster link was cut for"];
         let reboots = |word: &String| ends.iter().any(|end| word.contains(end));
@@ -44,7 +44,7 @@ impl Transport for Breaks {
         self.inner.exec(cmd)
     }
 
-    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
         if self.writes.load(Ordering::SeqCst) > self.at {
             return Err(self.lost.clone());
         }
@@ -59,11 +59,11 @@ fn broken(
     node: At,
     at: usize,
     after: bool,
-    lost: &Lost,
+    lost: &TransportError,
 ) -> Option<(Failure, TempDir)> {
     let mut pair = model.pair();
     let inner = Arc::clone(&pair.at(node).transport);
-    let breaks = Breaks { inner, writes: AtomicUsize::new(0), at, after, lost: lost.clone() };
+    let breaks = FailingTransport { inner, writes: AtomicUsize::new(0), at, after, lost: lost.clone() };
     let name = pair.at(node).name.clone();
     pair = Pair(match node {
         At::First => [Node { name, transport: Arc::new(breaks) }, pair.at(At::Second).clone()],
@@ -81,7 +81,7 @@ fn broken(
 fn cut_at_every_order_before_and_after_its_effect() {
     let plan = plan();
     let fresh = Model::new(&plan);
-    let whole = Whole::new(&fresh, &plan);
+    let whole = ReferenceRun::new(&fresh, &plan);
     let mut cuts = 0;
     for node in At::BOTH {
         let mut orders = 0;
@@ -89,12 +89,18 @@ fn cut_at_every_order_before_and_after_its_effect() {
             for at in 0.. {
                 let model = fresh.in_state(world);
                 // Each write is cut on only one side of its effect; the kill matrix covers the other side.
-                let dropped = Lost::Dropped("broken pipe".to_owned());
+                let dropped = TransportError::Dropped("broken pipe".to_owned());
                 let cut = broken(&model, Some(&[step]), node, at, orders % 2 == 0, &dropped);
                 let Some((failure, state)) = cut else { break };
                 assert_eq!(failure.exit, exit::UNREACHABLE, "{failure}");
                 assert!(failure.to_string().contains(RESUME), "{failure}");
-                whole.reached(&model, &plan, state.path(), false, &format!("cut at order {at} of {step} on {node:?}"));
+                whole.assert_resumes(
+                    &model,
+                    &plan,
+                    state.path(),
+                    false,
+                    &format!("cut at order {at} of {step} on {node:?}"),
+                );
                 orders += 1;
             }
         }
@@ -109,9 +115,12 @@ fn cut_at_every_order_before_and_after_its_effect() {
 fn silence_and_a_changed_host_key_are_told_apart() {
     let plan = plan();
     for (lost, words) in [
-        (Lost::Unreachable("192.0.2.2: connection timed out".to_owned()), ["cannot be reached", "answers SSH"]),
-        (Lost::HostKey("it is SHA256:x, and SHA256:y is known".to_owned()), ["host key", "console"]),
-        (Lost::Auth("Permission denied (publickey)".to_owned()), ["refuses the login", "ssh-copy-id"]),
+        (
+            TransportError::Unreachable("192.0.2.2: connection timed out".to_owned()),
+            ["cannot be reached", "answers SSH"],
+        ),
+        (TransportError::HostKey("it is SHA256:x, and SHA256:y is known".to_owned()), ["host key", "console"]),
+        (TransportError::Auth("Permission denied (publickey)".to_owned()), ["refuses the login", "ssh-copy-id"]),
     ] {
         let model = Model::new(&plan);
         let (failure, state) = broken(&model, None, At::Second, 3, false, &lost).unwrap();

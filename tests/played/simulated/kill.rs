@@ -12,7 +12,7 @@ use hapair::run::event::{Event, Sink};
 use hapair::run::journal::{self, Journal};
 
 use super::model::{Model, World};
-use super::whole::{Hit, Left, Whole};
+use super::whole::{KillPoint, ReferenceRun, StateAfterKill};
 use super::{RESUME, folder, installed, plan};
 
 /// A journal whose process dies after event number `at`. From then on nothing is written and nothing is started.
@@ -98,10 +98,10 @@ fn a_new_version_changes_nothing_on_an_installed_pair() {
 
 /// Kills a run of `plan` from `fresh` at every event, resumes it, and compares the final state. Returns a summary line.
 pub fn matrix(fresh: &Model, plan: &Plan) -> String {
-    let whole = Whole::new(fresh, plan);
+    let whole = ReferenceRun::new(fresh, plan);
     // Most events change nothing on the nodes. For a group of such kills the engine runs once, and its events are
     // appended to each kill's journal.
-    let groups: Vec<&[Left]> = whole.kills.chunk_by(Left::resumes_like).collect();
+    let groups: Vec<&[StateAfterKill]> = whole.kills.chunk_by(StateAfterKill::resumes_like).collect();
     let next = AtomicUsize::new(0);
     let done = AtomicUsize::new(0);
     std::thread::scope(|scope| {
@@ -113,7 +113,7 @@ pub fn matrix(fresh: &Model, plan: &Plan) -> String {
                         let what = format!("killed at event {}, {:?}", kill.at, kill.hit);
                         let (model, state) = whole.killed(fresh, kill);
                         if events.is_empty() {
-                            events = whole.reached(&model, plan, state.path(), kill.between_steps, &what);
+                            events = whole.assert_resumes(&model, plan, state.path(), kill.between_steps, &what);
                         } else {
                             let (mut journal, _) = Journal::open(state.path(), "xencluster").unwrap();
                             events.iter().try_for_each(|event| journal.event(event)).unwrap();
@@ -121,7 +121,7 @@ pub fn matrix(fresh: &Model, plan: &Plan) -> String {
                         let lines = Journal::read(state.path(), "xencluster").unwrap();
                         // After a kill between an action's end and its journal entry, the next run just finds the
                         // action done and logs no result for it.
-                        let last = kill.hit == Hit::Before;
+                        let last = kill.hit == KillPoint::Before;
                         assert!(last || journal::unfinished(&lines).is_none(), "{what}");
                         done.fetch_add(1, Ordering::SeqCst);
                     }

@@ -7,11 +7,11 @@ use std::sync::{Arc, Mutex};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hapair::command::plan::{Format, Options, text};
-use hapair::node::{Cmd, Effect, Lost, Output, Transport};
-use hapair::plan::action::{Memory, State};
+use hapair::node::{Cmd, Effect, Output, Transport, TransportError};
+use hapair::plan::action::{JournalFacts, State};
 use hapair::plan::secrets::Secrets;
 use hapair::run::cancel::Cancel;
-use hapair::run::engine::{Engine, look};
+use hapair::run::engine::{Engine, query};
 use hapair::run::event::{Event, Sink};
 use hapair::run::journal::Journal;
 use hapair::ui::report::{json::Json, plain::Plain};
@@ -36,7 +36,7 @@ fn canaries() -> Vec<String> {
     all
 }
 
-fn clean(what: &str, text: &str) {
+fn assert_no_canary(what: &str, text: &str) {
     for canary in canaries() {
         if let Some(at) = text.find(&canary) {
             let around: String = text[at.saturating_sub(200)..].chars().take(200).collect();
@@ -138,14 +138,14 @@ struct Talkative {
 }
 
 impl Transport for Talkative {
-    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, TransportError> {
         if cmd.secret && cmd.effect == Effect::Write && self.failed.lock().unwrap().insert(cmd.argv.clone()) {
             return Ok(Output { code: 1, stdout: cmd.stdin.clone(), stderr: cmd.stdin.clone() });
         }
         self.node.exec(cmd)
     }
 
-    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, TransportError> {
         self.node.exec_all(reads)
     }
 }
@@ -173,16 +173,16 @@ fn an_order_that_fails_and_repeats_its_secret_is_not_quoted() {
         let cancel = Cancel::default();
         let ended = Engine::new(&pair, &sink, &cancel, "hapair install".to_owned()).run(&plan, None);
         for screen in screens {
-            clean("what is shown", &String::from_utf8(screen.0.lock().unwrap().clone()).unwrap());
+            assert_no_canary("what is shown", &String::from_utf8(screen.0.lock().unwrap().clone()).unwrap());
         }
         let Err(failure) = ended else { break };
-        clean("the failure", &format!("{failure:?}\n{failure}"));
+        assert_no_canary("the failure", &format!("{failure:?}\n{failure}"));
         assert!(failure.stderr.len() == 1 && failure.stderr[0].starts_with("(not shown"), "{failure}");
         failures += 1;
         assert!(failures < 50, "the same order fails again and again: {failure}");
     }
-    clean("what is said", &said.lock().unwrap());
-    clean("the journal", &std::fs::read_to_string(state.path().join("journal.jsonl")).unwrap());
+    assert_no_canary("what is said", &said.lock().unwrap());
+    assert_no_canary("the journal", &std::fs::read_to_string(state.path().join("journal.jsonl")).unwrap());
     // Expect failures for DRBD's resource, Corosync's key and the fencing devices. Fewer failures would weaken the
     // test.
     assert!(failures >= 3, "only {failures} orders failed");
@@ -206,23 +206,23 @@ fn nowhere(method: &str, fencing: &str) {
 
     // The plan as it is shown: titles, changes and diffs of everything on a fresh pair.
     let actions: Vec<_> = plan.steps.iter().flat_map(|step| &step.actions).collect();
-    let looked = look(&model.pair(), &actions).unwrap();
+    let looked = query(&model.pair(), &actions).unwrap();
     let mut shown = String::new();
     for (index, action) in actions.iter().enumerate() {
-        for (at, state) in looked.states(index, action, &Memory::default()) {
+        for (at, state) in looked.states(index, action, &JournalFacts::default()) {
             shown.push_str(&format!("{}\n{state:?}\n", action.on(at).unwrap().title()));
             if let State::Drift(change) = state {
                 shown.push_str(&change.diff.unwrap_or_default());
             }
         }
     }
-    clean("the plan", &shown);
-    clean("the answers' and the secrets' Debug", &format!("{:?} {secrets:?}", setup.answers));
+    assert_no_canary("the plan", &shown);
+    assert_no_canary("the answers' and the secrets' Debug", &format!("{:?} {secrets:?}", setup.answers));
 
     let mut rendered = 0;
     for format in [Format::Text, Format::Json, Format::Sh] {
         let shown = text(&setup, &Options { step: None, offline: true, format }).unwrap();
-        clean("the rendered plan", &shown);
+        assert_no_canary("the rendered plan", &shown);
         rendered += shown.len();
     }
 
@@ -244,20 +244,20 @@ fn nowhere(method: &str, fencing: &str) {
     }
     Engine::new(&pair, &sink, &cancel, "hapair install".to_owned()).run(&plan, None).unwrap();
 
-    clean("what is said", &said.lock().unwrap());
+    assert_no_canary("what is said", &said.lock().unwrap());
     for (what, screen) in ["stderr", "stdout as JSON"].iter().zip(&screens) {
         let shown = String::from_utf8(screen.0.lock().unwrap().clone()).unwrap();
         assert!(shown.len() > 1000, "{what}: {shown}");
-        clean(what, &shown);
+        assert_no_canary(what, &shown);
     }
-    clean("the journal", &std::fs::read_to_string(state.path().join("journal.jsonl")).unwrap());
+    assert_no_canary("the journal", &std::fs::read_to_string(state.path().join("journal.jsonl")).unwrap());
     let mut commands = 0;
     let mut by_input = 0;
     for transport in &model.transports {
         for cmd in transport.log() {
             commands += 1;
-            clean("a process list of the node", &cmd.argv.join("\0"));
-            clean("the debug output of a command", &format!("{cmd:?} {}", cmd.shown()));
+            assert_no_canary("a process list of the node", &cmd.argv.join("\0"));
+            assert_no_canary("the debug output of a command", &format!("{cmd:?} {}", cmd.shown()));
             let input = String::from_utf8_lossy(&cmd.stdin).into_owned();
             if canaries().iter().any(|canary| input.contains(canary)) {
                 by_input += 1;
@@ -273,11 +273,11 @@ fn nowhere(method: &str, fencing: &str) {
     }
     for machine in &world.machines {
         for (name, text) in &machine.records {
-            clean(&format!("the node record {name}"), text);
+            assert_no_canary(&format!("the node record {name}"), text);
         }
         for (path, file) in &machine.files {
             if !["/etc/drbd.d/hapair.res", "/etc/corosync/authkey"].contains(&path.as_str()) {
-                clean(path, &String::from_utf8_lossy(&file.bytes));
+                assert_no_canary(path, &String::from_utf8_lossy(&file.bytes));
             }
         }
     }

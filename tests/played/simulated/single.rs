@@ -2,7 +2,7 @@
 
 use hapair::command::step::{missing, refuse};
 use hapair::exit;
-use hapair::plan::action::Memory;
+use hapair::plan::action::JournalFacts;
 use hapair::run::cancel::Cancel;
 use hapair::run::engine::{Ended, Engine};
 use hapair::run::journal::Journal;
@@ -12,7 +12,7 @@ use super::model::Model;
 use super::{folder, installed, plan};
 
 fn steps(model: &Model, id: &str) -> Vec<String> {
-    missing(&model.pair(), &model.plan, id, &Memory::default())
+    missing(&model.pair(), &model.plan, id, &JournalFacts::default())
         .unwrap()
         .into_iter()
         .map(|missing| missing.step)
@@ -23,7 +23,7 @@ fn steps(model: &Model, id: &str) -> Vec<String> {
 fn a_missing_step_is_named() {
     let model = Model::new(&plan());
     assert!(steps(&model, "hosts").is_empty());
-    let found = missing(&model.pair(), &model.plan, "drbd-resource", &Memory::default()).unwrap();
+    let found = missing(&model.pair(), &model.plan, "drbd-resource", &JournalFacts::default()).unwrap();
     let failure = refuse("drbd-resource", &found, |name| format!("hapair {name}")).unwrap_err();
     assert_eq!(failure.exit, exit::PREFLIGHT);
     assert!(failure.what.contains("needs the step hosts, which is not done: rename this node"), "{}", failure.what);
@@ -36,7 +36,7 @@ fn the_nodes_count_and_not_the_journal() {
     assert!(steps(&model, "verify").is_empty());
     // Undo a step without the journal's knowledge.
     model.world.lock().unwrap().machines[1].mounted = false;
-    let found = missing(&model.pair(), &model.plan, "vms", &Memory::default()).unwrap();
+    let found = missing(&model.pair(), &model.plan, "vms", &JournalFacts::default()).unwrap();
     assert!(found.iter().all(|missing| missing.step != "hosts"), "{found:?}");
     let needed = steps(&model, "verify");
     assert!(!needed.is_empty() && !needed.contains(&"hosts".to_owned()), "{needed:?}");

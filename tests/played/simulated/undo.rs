@@ -1,7 +1,7 @@
 //! `hapair undo` on simulated nodes: everything that hapair wrote is removed, the data stays, and a new install finds
 //! the data again.
 
-use hapair::command::undo::{prepared, todo};
+use hapair::command::undo::{pending_actions, undo_plan};
 use hapair::exit;
 use hapair::plan::undo::Undo;
 use hapair::run::engine::Ended;
@@ -13,7 +13,7 @@ use super::{folder, installed, plan};
 
 pub fn undo(model: &Model, state: &tempfile::TempDir, until: Option<&str>) -> Undo {
     let lines = Journal::read(state.path(), "xencluster").unwrap();
-    prepared(&model.pair(), &model.plan, until, &lines).unwrap()
+    undo_plan(&model.pair(), &model.plan, until, &lines).unwrap()
 }
 
 /// Removes everything that `undo` is documented to leave behind, so that the rest can be compared with a fresh pair.
@@ -101,7 +101,7 @@ fn what_stood_on_the_shared_mount_is_put_back_before_that_goes_and_what_hapair_m
         run(&model, &model.plan, state.path(), None);
         assert_ne!(model.world().shared[CONFIG], theirs[CONFIG]);
         let undo = undo(&model, &state, None);
-        let todo = todo(&model.pair(), &undo.plan).unwrap();
+        let todo = pending_actions(&model.pair(), &undo.plan).unwrap();
         let back: Vec<_> = todo.iter().filter(|(_, line)| line.contains("/drbd0/xen/")).collect();
         assert_eq!(back, [&("vms".to_owned(), format!("node1: restore what was at {CONFIG} before"))]);
         run(&model, &undo.plan, state.path(), None);
@@ -166,18 +166,18 @@ fn a_cluster_that_is_down_is_not_taken_for_an_empty_one() {
     for machine in &mut model.world.lock().unwrap().machines {
         machine.units.get_mut("pacemaker.service").unwrap().active = false;
     }
-    let failure = todo(&model.pair(), &undo(&model, &state, Some("vms")).plan).unwrap_err();
+    let failure = pending_actions(&model.pair(), &undo(&model, &state, Some("vms")).plan).unwrap_err();
     assert_eq!((failure.exit, failure.node.as_deref()), (exit::PREFLIGHT, Some("node1")));
     assert!(failure.what.contains("the VM vm01") && failure.what.contains("does not run"), "{}", failure.what);
     assert!(failure.next.contains("systemctl start"), "{}", failure.next);
     // Undoing a single VM is refused too, because its disk could be deleted next.
     let own = model.plan.of_vm("vm01");
     let lines = Journal::read(state.path(), "xencluster").unwrap();
-    let alone = prepared(&model.pair(), &own, Some(&own.steps[0].step.id), &lines).unwrap();
-    assert_eq!(todo(&model.pair(), &alone.plan).unwrap_err().exit, exit::PREFLIGHT);
+    let alone = undo_plan(&model.pair(), &own, Some(&own.steps[0].step.id), &lines).unwrap();
+    assert_eq!(pending_actions(&model.pair(), &alone.plan).unwrap_err().exit, exit::PREFLIGHT);
     // A full undo removes the whole cluster, so it does not need that check.
     let all = undo(&model, &state, None);
-    assert!(todo(&model.pair(), &all.plan).unwrap().iter().any(|(step, _)| step == "messaging"));
+    assert!(pending_actions(&model.pair(), &all.plan).unwrap().iter().any(|(step, _)| step == "messaging"));
 }
 
 #[test]
@@ -185,7 +185,7 @@ fn a_cluster_that_runs_on_the_second_node_alone_is_emptied_there() {
     let (model, state) = installed();
     model.world.lock().unwrap().machines[0].units.get_mut("pacemaker.service").unwrap().active = false;
     let undo = undo(&model, &state, Some("vms"));
-    let todo = todo(&model.pair(), &undo.plan).unwrap();
+    let todo = pending_actions(&model.pair(), &undo.plan).unwrap();
     assert!(todo.iter().any(|(step, line)| step == "vms" && line.starts_with("node2: remove")), "{todo:?}");
     let (ended, events) = run(&model, &undo.plan, state.path(), None);
     assert!(matches!(ended, Some(Ended::Done { .. })), "{events:?}");
@@ -247,7 +247,7 @@ fn one_vm_is_taken_out_and_brought_back_while_the_pair_stays_as_it_is() {
     let own = model.plan.of_vm("vm01");
     let first = own.steps[0].step.id.clone();
     let lines = Journal::read(state.path(), "xencluster").unwrap();
-    let undo = prepared(&model.pair(), &own, Some(&first), &lines).unwrap();
+    let undo = undo_plan(&model.pair(), &own, Some(&first), &lines).unwrap();
     let (ended, _) = run(&model, &undo.plan, state.path(), None);
     assert!(matches!(ended, Some(Ended::Done { changed }) if changed > 0), "{ended:?}");
     let without = model.world();

@@ -16,7 +16,7 @@ use super::model::{Model, World};
 
 /// When the kill happens, relative to the event's journal write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Hit {
+pub enum KillPoint {
     /// While the event is being written (half of its line is on disk): what the event reports has happened, but is not
     /// recorded.
     Before,
@@ -25,10 +25,10 @@ pub enum Hit {
 }
 
 /// What a kill leaves behind.
-pub struct Left {
+pub struct StateAfterKill {
     /// Number of the event.
     pub at: usize,
-    pub hit: Hit,
+    pub hit: KillPoint,
     /// A step was about to begin.
     pub between_steps: bool,
     world: Arc<World>,
@@ -36,7 +36,7 @@ pub struct Left {
     journal: (usize, Vec<u8>),
 }
 
-impl Left {
+impl StateAfterKill {
     /// Whether the engine behaves the same after both kills. The engine only writes to the journal, so its behaviour
     /// depends on the nodes alone.
     pub fn resumes_like(&self, other: &Self) -> bool {
@@ -44,9 +44,9 @@ impl Left {
     }
 }
 
-pub struct Whole {
+pub struct ReferenceRun {
     /// Two kills for each event.
-    pub kills: Vec<Left>,
+    pub kills: Vec<StateAfterKill>,
     /// The nodes as each step found them, in order.
     pub begins: Vec<(String, Arc<World>)>,
     /// The nodes at the end of each step.
@@ -60,7 +60,7 @@ struct Watching {
     journal: Journal,
     path: PathBuf,
     nodes: Arc<Mutex<World>>,
-    kills: Vec<Left>,
+    kills: Vec<StateAfterKill>,
     begins: Vec<(String, Arc<World>)>,
     ends: BTreeMap<String, Arc<World>>,
 }
@@ -84,8 +84,8 @@ impl Sink for Watching {
         self.journal.event(event)?;
         let after = (length()?, Vec::new());
         let (at, between_steps) = (self.kills.len() / 2, matches!(event, Event::StepStarted { .. }));
-        for (hit, journal) in [(Hit::Before, before), (Hit::After, after)] {
-            self.kills.push(Left { at, hit, between_steps, world: Arc::clone(&world), journal });
+        for (hit, journal) in [(KillPoint::Before, before), (KillPoint::After, after)] {
+            self.kills.push(StateAfterKill { at, hit, between_steps, world: Arc::clone(&world), journal });
         }
         Ok(())
     }
@@ -118,7 +118,7 @@ impl Sink for Resumed {
     }
 }
 
-impl Whole {
+impl ReferenceRun {
     /// Runs `plan` on a copy of `fresh`.
     pub fn new(fresh: &Model, plan: &Plan) -> Self {
         let (model, state) = (fresh.copy(), folder());
@@ -136,7 +136,7 @@ impl Whole {
     }
 
     /// The nodes and the state folder as a kill has left them.
-    pub fn killed(&self, fresh: &Model, left: &Left) -> (Model, tempfile::TempDir) {
+    pub fn killed(&self, fresh: &Model, left: &StateAfterKill) -> (Model, tempfile::TempDir) {
         let (model, state) = (fresh.in_state(&left.world), folder());
         let (length, half) = &left.journal;
         std::fs::write(state.path().join("journal.jsonl"), [&self.journal[..*length], half].concat()).unwrap();
@@ -148,7 +148,7 @@ impl Whole {
     ///
     /// A run's behaviour depends on the nodes alone. So unless `to_the_end` is set, the run stops once it has changed
     /// something and a step ends in the same state as in the reference run; the rest would be identical.
-    pub fn reached(&self, model: &Model, plan: &Plan, state: &Path, to_the_end: bool, what: &str) -> Vec<Event> {
+    pub fn assert_resumes(&self, model: &Model, plan: &Plan, state: &Path, to_the_end: bool, what: &str) -> Vec<Event> {
         let (journal, _) = Journal::open(state, "xencluster").unwrap();
         let ends = if to_the_end { Arc::default() } else { Arc::clone(&self.ends) };
         let nodes = Arc::clone(&model.world);

@@ -9,7 +9,7 @@ use base64::Engine as _;
 use rustix::process::{Pid, Signal, getuid, kill_process_group};
 use serde_json::{Value, json};
 
-use crate::screen::PATIENCE;
+use crate::screen::TIMEOUT;
 use crate::sshd::{free_port, until};
 
 pub(super) const TAB: &str = "\u{e004}";
@@ -46,7 +46,7 @@ impl Browser {
             driver,
             session: format!("http://127.0.0.1:{port}/session"),
             agent,
-            patience: PATIENCE,
+            patience: TIMEOUT,
             _profile: profile,
         };
         let wanted = json!({"acceptInsecureCerts": true, "goog:chromeOptions": {"args": args}, "goog:loggingPrefs": {"browser": "ALL"}});

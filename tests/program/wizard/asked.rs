@@ -6,7 +6,7 @@ use std::process::Command;
 
 use hapair::answers::load::{self, Secrets};
 
-use super::questions::{Asked, NOTHING, ODD_QUESTIONS, QUESTIONS, ZZ, at_length, explain, once_more};
+use super::questions::{NOTHING, ODD_QUESTIONS, QUESTIONS, Question, ZZ, explain, help_marker, once_more};
 use super::{toys, with_odd_toys, with_toys};
 use crate::screen::{CTRL_C, DOWN, ENTER, ESC, Screen};
 use crate::sshd;
@@ -18,7 +18,7 @@ fn strangers_cause_more_questions_and_those_behave_alike() {
     for (question, wrong, told, right) in ODD_QUESTIONS {
         screen.wait(question);
         screen.press("?");
-        screen.wait(at_length(question));
+        screen.wait(help_marker(question));
         screen.press(wrong);
         screen.wait(told);
         screen.press("\x15");
@@ -46,7 +46,7 @@ fn every_question_takes_back_wrong_input_and_explains_itself() {
             screen.wait(question);
         }
         screen.press(explain(question));
-        screen.wait(at_length(question));
+        screen.wait(help_marker(question));
         screen.press(wrong);
         screen.wait(told);
         screen.press("\x15");
@@ -73,7 +73,7 @@ fn ctrl_c_at_every_question_about_strangers_too() {
     ctrl_c(ODD_QUESTIONS, with_odd_toys);
 }
 
-fn ctrl_c(questions: &[Asked], start: fn(&Path, u16, u16) -> Screen) {
+fn ctrl_c(questions: &[Question], start: fn(&Path, u16, u16) -> Screen) {
     for (number, (question, ..)) in questions.iter().enumerate() {
         let folder = tempfile::tempdir().unwrap();
         let mut screen = start(folder.path(), 30, 100);
@@ -99,9 +99,9 @@ fn other_ways_of_fencing_are_asked_about_alike() {
                 backup: { repository: /mnt/backup, password: word }\n";
     let ipmi =
         "fencing:\n  method: ipmi\n  left: { address: 10.9.0.1, user: u }\n  right: { address: 10.9.0.2, user: u }\n";
-    let way = |keys: &'static str| -> Asked { ("How can a machine that no longer responds", ZZ, NOTHING, keys) };
+    let way = |keys: &'static str| -> Question { ("How can a machine that no longer responds", ZZ, NOTHING, keys) };
     let unset = "is not set here";
-    let routes: [(&str, &[Asked], &str); 3] = [
+    let routes: [(&str, &[Question], &str); 3] = [
         ("", &[way("SBD\r"), ("Path of the small shared disk", "sdb\r", "is not a device", "/dev/sdx\r")], "/dev/sdx"),
         ("", &[way("SSH\r"), ("SSH can't stop a machine", "yes\r", "Type the word", "unsafe\r")], "accept_unsafe: ssh"),
         (

@@ -15,7 +15,7 @@ const HALF: &str = "cluster: web\nnodes:\n  - { name: left, ssh: root@left, addr
                     storage: { layout: ocfs2 }\nhypervisor: { kind: xen }\nfencing: { method: ssh, accept_unsafe: ssh }\n";
 
 /// Starts the wizard and advances to its last menu, on a screen that is large enough for the whole review.
-fn there(folder: &Path, menu: &str) -> Screen {
+fn at_last_menu(folder: &Path, menu: &str) -> Screen {
     std::fs::write(folder.join("half.yaml"), HALF).unwrap();
     let mut command = toys(folder);
     command.env("TOYS_INSTALL", "1");
@@ -42,7 +42,7 @@ fn written(folder: &Path) -> String {
 fn the_last_menu_explains_itself_refuses_nonsense_and_goes_back() {
     for menu in [FREE, IN_THE_WAY] {
         let folder = tempfile::tempdir().unwrap();
-        let mut screen = there(folder.path(), menu);
+        let mut screen = at_last_menu(folder.path(), menu);
         screen.press(ZZ);
         screen.wait(NOTHING);
         screen.press("\x15");
@@ -69,7 +69,7 @@ fn the_last_menu_explains_itself_refuses_nonsense_and_goes_back() {
 fn ctrl_c_at_the_last_menu_leaves_everything_as_it_was() {
     for menu in [FREE, IN_THE_WAY] {
         let folder = tempfile::tempdir().unwrap();
-        let mut screen = there(folder.path(), menu);
+        let mut screen = at_last_menu(folder.path(), menu);
         screen.press(CTRL_C);
         assert_eq!(screen.code(), 130, "{}", screen.text());
         screen.assert_as_before(menu);
@@ -81,7 +81,7 @@ fn ctrl_c_at_the_last_menu_leaves_everything_as_it_was() {
 #[test]
 fn what_is_in_the_way_is_told_and_looked_at_again() {
     let folder = tempfile::tempdir().unwrap();
-    let mut screen = there(folder.path(), IN_THE_WAY);
+    let mut screen = at_last_menu(folder.path(), IN_THE_WAY);
     let looks = |screen: &Screen| screen.all().matches("Problems to fix first").count();
     let before = looks(&screen);
     screen.press(ENTER);
@@ -95,7 +95,7 @@ fn what_is_in_the_way_is_told_and_looked_at_again() {
 #[test]
 fn the_last_menu_is_seen_once_in_a_window_of_any_size() {
     let folder = tempfile::tempdir().unwrap();
-    let mut screen = there(folder.path(), FREE);
+    let mut screen = at_last_menu(folder.path(), FREE);
     for (rows, columns) in [(40, 120), (12, 40), (50, 132), (24, 80)] {
         screen.resize(rows, columns, FREE);
         screen.wait("Back");

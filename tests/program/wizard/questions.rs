@@ -5,10 +5,10 @@ pub(crate) const ZZ: &str = "zz\r";
 pub(crate) const NOTHING: &str = "Nothing in this list begins with `zz`";
 
 /// A question's text, an invalid answer, the expected error message, and the valid answer.
-pub(crate) type Asked = (&'static str, &'static str, &'static str, &'static str);
+pub(crate) type Question = (&'static str, &'static str, &'static str, &'static str);
 
 /// The questions for ordinary machines, in order.
-pub(crate) const QUESTIONS: &[Asked] = &[
+pub(crate) const QUESTIONS: &[Question] = &[
     ("How should hapair log in to the first machine?", "left\r", "has no user", "root@left\r"),
     (
         "How should hapair log in to the second machine?",
@@ -54,7 +54,7 @@ pub(crate) const QUESTIONS: &[Asked] = &[
 ];
 
 /// The questions that only arise for unknown machines, on which nothing can be detected.
-pub(crate) const ODD_QUESTIONS: &[Asked] = &[
+pub(crate) const ODD_QUESTIONS: &[Question] = &[
     ("How should hapair log in to the first machine?", "left\r", "has no user", "admin@left\r"),
     ("Is this the host key of admin@left", ZZ, NOTHING, "yes\r"),
     ("Install your SSH key for root, through admin", ZZ, NOTHING, "\r"),
@@ -93,7 +93,7 @@ pub(crate) const ODD_QUESTIONS: &[Asked] = &[
 ];
 
 /// A text that only appears in the question's help.
-pub(crate) fn at_length(question: &str) -> &'static str {
+pub(crate) fn help_marker(question: &str) -> &'static str {
     match question {
         "In which file should the answers be saved" => "mode 0600",
         question if question.contains("hapair log in to") => "agent",

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use hapair::answers::Reach;
+use hapair::answers::Connection;
 use hapair::answers::design::Design;
-use hapair::node::host_key::{HostKey, Meeting};
-use hapair::node::scripted::{Scripted, fails, says};
-use hapair::node::{Cmd, Lost, Node, Output, Pair};
+use hapair::node::host_key::{HostKey, KeyStatus};
+use hapair::node::scripted::{Scripted, fails, succeeds};
+use hapair::node::{Cmd, Node, Output, Pair, TransportError};
 use hapair::pair::facts::Facts;
-use hapair::pair::facts::disk::{Content, Disk, Gap, Part};
+use hapair::pair::facts::disk::{Content, Disk, DiskPartition, Gap};
 use hapair::pair::facts::link::{Address, Link};
 use hapair::pair::network::cable::Cable;
 use hapair::run::setup::Setup;
@@ -17,7 +17,7 @@ use hapair::ui::wizard::review::Review;
 
 /// Mock machines. Only the terminal is real.
 #[derive(Default)]
-pub(crate) struct Toys {
+pub(crate) struct MockMachines {
     /// Simulates unknown machines that refuse the login, and on which nothing is detected.
     pub(crate) odd: bool,
     /// Report the obstacles that the final review finds. A mock machine lacks nearly everything.
@@ -26,49 +26,49 @@ pub(crate) struct Toys {
     pub(crate) copied: Vec<String>,
 }
 
-fn host(reach: &Reach) -> String {
+fn host(reach: &Connection) -> String {
     reach.to_string().split('@').next_back().unwrap_or_default().to_owned()
 }
 
-impl Machines for Toys {
-    fn meet(&mut self, reach: &Reach) -> Result<Meeting, Lost> {
+impl Machines for MockMachines {
+    fn check_host_key(&mut self, reach: &Connection) -> Result<KeyStatus, TransportError> {
         if !self.odd || self.accepted.contains(&format!("{reach:?}")) {
-            return Ok(Meeting::Known);
+            return Ok(KeyStatus::Known);
         }
         let (kind, fingerprint) = ("ssh-ed25519".to_owned(), format!("SHA256:{}", "k".repeat(43)));
-        Ok(Meeting::Unknown(vec![HostKey { kind, fingerprint, line: String::new(), marker: None }]))
+        Ok(KeyStatus::Unknown(vec![HostKey { kind, fingerprint, line: String::new(), marker: None }]))
     }
-    fn accept(&mut self, reach: &Reach, _: &HostKey) -> Result<(), Lost> {
+    fn accept(&mut self, reach: &Connection, _: &HostKey) -> Result<(), TransportError> {
         self.accepted.push(format!("{reach:?}"));
         Ok(())
     }
-    fn enter(&mut self, reach: &Reach) -> Result<Output, Lost> {
+    fn log_in(&mut self, reach: &Connection) -> Result<Output, TransportError> {
         if self.odd && !self.copied.contains(&host(reach)) {
-            return Err(Lost::Auth("Permission denied (publickey)".to_owned()));
+            return Err(TransportError::Auth("Permission denied (publickey)".to_owned()));
         }
         Ok(Output::default())
     }
-    fn lacks_key(&self, _: &Reach) -> bool {
+    fn lacks_key(&self, _: &Connection) -> bool {
         false
     }
-    fn copy_key(&mut self, reach: &Reach, _: Account) -> anyhow::Result<()> {
+    fn copy_key(&mut self, reach: &Connection, _: Account) -> anyhow::Result<()> {
         self.copied.push(host(reach));
         Ok(())
     }
-    fn probe_bmc(&mut self, _: &Reach, _: &str) -> Protocol {
+    fn probe_bmc(&mut self, _: &Connection, _: &str) -> Protocol {
         Protocol::Ipmi
     }
-    fn bmc_fingerprint(&mut self, _: &Reach, _: &str) -> Option<String> {
+    fn bmc_fingerprint(&mut self, _: &Connection, _: &str) -> Option<String> {
         None
     }
-    fn design(&mut self, _: &Reach) -> Option<Design> {
+    fn design(&mut self, _: &Connection) -> Option<Design> {
         None
     }
-    fn find_cables(&mut self, _: [&Reach; 2], _: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {
+    fn find_cables(&mut self, _: [&Connection; 2], _: &[Vec<String>; 2]) -> Result<Vec<Cable>, TransportError> {
         Ok(Vec::new())
     }
 
-    fn survey(&mut self, _: [&Reach; 2]) -> Result<[Facts; 2], (usize, String)> {
+    fn survey(&mut self, _: [&Connection; 2]) -> Result<[Facts; 2], (usize, String)> {
         if self.odd {
             let links = vec![Link { name: "br0".to_owned(), kind: "bridge".to_owned(), ..Link::default() }];
             let nothing = Facts { hostname: "localhost".to_owned(), links, ..Facts::default() };
@@ -87,7 +87,7 @@ impl Machines for Toys {
 
 /// A fresh node: scripts find nothing, programs are not there.
 fn node(name: &str) -> Node {
-    let answer = |cmd: &Cmd| Ok(if cmd.argv[0] == "sh" { says("") } else { fails(127, "not found") });
+    let answer = |cmd: &Cmd| Ok(if cmd.argv[0] == "sh" { succeeds("") } else { fails(127, "not found") });
     Node { name: name.to_owned(), transport: Arc::new(Scripted::new(answer)) }
 }
 
@@ -98,13 +98,13 @@ fn facts(name: &str, last: u8) -> Facts {
         addresses: vec![Address { address: std::net::Ipv4Addr::new(10, net, 0, last), prefix: 24 }],
         ..Link::default()
     };
-    let part = |number: u32, uses: Vec<String>| Part {
+    let part = |number: u32, uses: Vec<String>| DiskPartition {
         path: format!("/dev/sda{number}"),
         number,
         bytes: 100 << 30,
         content: Content { kind: "ext4".to_owned(), label: "data".to_owned() },
         uses,
-        ..Part::default()
+        ..DiskPartition::default()
     };
     Facts {
         hostname: name.to_owned(),

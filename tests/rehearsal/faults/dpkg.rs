@@ -7,11 +7,11 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 
 use super::watch::Watch;
-use super::{DARK, LIMIT, both_back, end, wait};
-use hapair::command::say;
+use super::{LIMIT, LONG_OUTAGE, both_back, end, wait};
+use hapair::command::print_message;
 use hapair::exit;
 use hapair::lab::machines::Machine;
-use hapair::lab::proof::{Stage, exec, report};
+use hapair::lab::proof::{ProofContext, exec, report};
 use hapair::lab::wait::Wait;
 use hapair::node::{At, Cmd};
 
@@ -28,18 +28,18 @@ const PROGRESS: &str = r#"d=/run/hapair/packages; [ ! -e "$d.pid" ] || [ -e "$d.
 ///
 /// # Errors
 /// When a cut leaves no package unfinished, or when the finished install does.
-pub(crate) fn install(stage: &mut Stage<'_>, steps: &[String]) -> Result<()> {
+pub(crate) fn install(stage: &mut ProofContext<'_>, steps: &[String]) -> Result<()> {
     let mut watch = Watch::new(stage.setup.state.join("journal.jsonl"));
     let mut machines = [(Machine::First, At::First), (Machine::Second, At::Second)];
     let mut seen = Vec::new();
     for step in steps {
         watch.begin()?;
-        let child = stage.hapair.begin(&["install"])?;
+        let child = stage.hapair.spawn(&["install"])?;
         let cuts = machines.iter().zip(WORK).try_for_each(|(&(machine, at), work)| {
             until_at_work(stage, &child, &mut watch, step, at, work)?;
             stage.lab.power_off(machine)
         });
-        let code = cuts.and_then(|()| wait(&child, stage, DARK));
+        let code = cuts.and_then(|()| wait(&child, stage, LONG_OUTAGE));
         end(&child)?;
         let code = code?;
         ensure!(code == Some(exit::UNREACHABLE.into()), "{step}: without its machines, the installer gave {code:?}");
@@ -48,7 +48,7 @@ pub(crate) fn install(stage: &mut Stage<'_>, steps: &[String]) -> Result<()> {
             let (name, left) = (&stage.pair.at(at).name, unfinished(stage, at)?.len());
             ensure!(left > 0, "{step}: the power of {name} was cut too late: dpkg had finished");
             let line = format!("{step}: {name} lost power while {}; {left} packages unfinished", work.to_lowercase());
-            say(&line);
+            print_message(&line);
             seen.push(line);
         }
         machines.reverse();
@@ -64,7 +64,7 @@ pub(crate) fn install(stage: &mut Stage<'_>, steps: &[String]) -> Result<()> {
 
 /// Waits until the installer has reached the step's packages, and dpkg on this node is well into the phase `work`.
 fn until_at_work(
-    stage: &Stage<'_>,
+    stage: &ProofContext<'_>,
     child: &duct::Handle,
     watch: &mut Watch,
     step: &str,
@@ -73,7 +73,7 @@ fn until_at_work(
 ) -> Result<()> {
     let mut wait = Wait::new(stage.cancel, "dpkg to be at work", LIMIT, Duration::from_millis(300));
     loop {
-        watch.look()?;
+        watch.query()?;
         let reached = watch.open.iter().any(|open| open.step == step && open.action.ends_with("-packages"));
         let progress = if reached { exec(stage.pair, at, &Cmd::read_sh(PROGRESS, [""; 0]))? } else { String::new() };
         let count = progress.matches(&format!(":{work} ")).count();
@@ -83,12 +83,12 @@ fn until_at_work(
         if child.try_wait()?.is_some() {
             bail!("the installer ended before the cut in {step}: {}", watch.failure.as_deref().unwrap_or("it is done"));
         }
-        wait.again(&format!("{step}: {work}: {count} of {PACKAGES} packages"))?;
+        wait.pause_or_time_out(&format!("{step}: {work}: {count} of {PACKAGES} packages"))?;
     }
 }
 
 /// The packages that dpkg has started but not finished, each with its state.
-fn unfinished(stage: &Stage<'_>, at: At) -> Result<Vec<String>> {
+fn unfinished(stage: &ProofContext<'_>, at: At) -> Result<Vec<String>> {
     let states = exec(stage.pair, at, &Cmd::read_sh(r"dpkg-query -W -f '${Package} ${Status}\n'", [""; 0]))?;
     let settled = |line: &str| {
         [" ok installed", " ok config-files", " ok not-installed"].iter().any(|state| line.ends_with(state))

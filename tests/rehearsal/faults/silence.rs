@@ -9,7 +9,7 @@ use super::{both_back, end, wait};
 use crate::faults::Fault;
 use hapair::exit;
 use hapair::lab::machines::Machine;
-use hapair::lab::proof::Stage;
+use hapair::lab::proof::ProofContext;
 
 /// Seconds of an outage that is short enough to wait out, since TCP retransmits.
 const SHORT: u64 = 5;
@@ -31,8 +31,8 @@ pub(super) fn seconds(fault: Fault) -> Option<u64> {
 /// # Errors
 /// When a run ends because of a short silence, or reports anything but an unreachable machine; and when a second run,
 /// started during a long silence, doesn't end in the same way.
-pub(super) fn keep(
-    stage: &mut Stage<'_>,
+pub(super) fn wait_out(
+    stage: &mut ProofContext<'_>,
     words: &[&str],
     run: &duct::Handle,
     watch: &mut Watch,
@@ -54,7 +54,7 @@ pub(super) fn keep(
 }
 
 fn in_it(
-    stage: &mut Stage<'_>,
+    stage: &mut ProofContext<'_>,
     words: &[&str],
     run: &duct::Handle,
     watch: &mut Watch,
@@ -67,7 +67,7 @@ fn in_it(
     }
     // A user who tries again at once gets the same message, without a long wait.
     watch.begin()?;
-    let second = stage.hapair.begin(words)?;
+    let second = stage.hapair.spawn(words)?;
     match unreachable(wait(&second, stage, limit)?, watch)? {
         Some(_) => Ok((true, format!("exit {}: {first}; a second run said the same", exit::UNREACHABLE))),
         None => {
@@ -79,7 +79,7 @@ fn in_it(
 
 /// Why a run has ended, if it ended because a machine is unreachable; `None` if it is still running, or done.
 fn unreachable(code: Option<i32>, watch: &mut Watch) -> Result<Option<String>> {
-    watch.look()?;
+    watch.query()?;
     match code {
         None => Ok(None),
         // The run happened to finish at that moment.

@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 
 use super::watch::Announced;
 use crate::faults::Fault;
-use hapair::command::{print, say};
+use hapair::command::{print, print_message};
 use hapair::lab::machines::Machine;
 
 /// Where a fault is injected.
@@ -38,7 +38,7 @@ impl<'a> Tally<'a> {
 
     /// Prints the result of one fault, and adds it to the table.
     pub(super) fn record(&mut self, line: &str) {
-        say(line);
+        print_message(line);
         self.table.push_str(&format!("  {line}\n"));
     }
 
@@ -61,13 +61,13 @@ impl<'a> Tally<'a> {
                 };
                 let mut machines = Machine::BOTH;
                 // The machine that runs the action comes first, so that its work is lost and has to be repeated.
-                if announced.at_work(self.names[1]) == Machine::Second {
+                if announced.executing_machine(self.names[1]) == Machine::Second {
                     machines.reverse();
                 }
                 machines.map(target).to_vec()
             }
             Fault::Silence | Fault::LongSilence => {
-                vec![Target { key: place, machine: Some(announced.at_work(self.names[1])) }]
+                vec![Target { key: place, machine: Some(announced.executing_machine(self.names[1])) }]
             }
         }
     }

@@ -28,7 +28,7 @@ impl Announced {
 
     /// The machine that receives the action's write commands; `second` is the second machine's name. An action for both
     /// nodes runs on the first, except that the fencing test starts with the second node fencing the first.
-    pub(super) fn at_work(&self, second: &str) -> Machine {
+    pub(super) fn executing_machine(&self, second: &str) -> Machine {
         let on_second = self.node.as_deref() == Some(second) || self.action.ends_with("-fencing-shot");
         if on_second { Machine::Second } else { Machine::First }
     }
@@ -56,7 +56,7 @@ impl Watch {
 
     /// Prepares for the next run: what an earlier run announced no longer counts as open.
     pub(super) fn begin(&mut self) -> Result<()> {
-        self.look()?;
+        self.query()?;
         self.open.clear();
         self.failure = None;
         Ok(())
@@ -64,7 +64,7 @@ impl Watch {
 
     /// Reads the new lines. Returns the actions announced since the last call, including actions that already have a
     /// result.
-    pub(super) fn look(&mut self) -> Result<Vec<Announced>> {
+    pub(super) fn query(&mut self) -> Result<Vec<Announced>> {
         let mut text = Vec::new();
         match std::fs::File::open(&self.path) {
             Ok(mut file) => {
@@ -128,13 +128,13 @@ mod tests {
         };
         std::fs::write(&path, line("action-starting", "1-file", "\"node1\"")).unwrap();
         let mut watch = Watch::new(path.clone());
-        assert_eq!(watch.look().unwrap(), [], "earlier lines belong to another run");
+        assert_eq!(watch.query().unwrap(), [], "earlier lines belong to another run");
         let mut text = std::fs::read_to_string(&path).unwrap();
         text += &line("action-starting", "2-file", "\"node1\"");
         text += &line("action-starting", "2-file", "\"node2\"");
         text += &line("action-done", "2-file", "\"node2\"");
         std::fs::write(&path, format!("{text}{{\"event\":\"action-sta")).unwrap();
-        assert_eq!(watch.look().unwrap().len(), 2);
+        assert_eq!(watch.query().unwrap().len(), 2);
         assert_eq!((watch.open.len(), watch.results), (1, 1));
         assert_eq!(watch.open[0].node.as_deref(), Some("node1"));
         // The next run drops the incomplete line.
@@ -145,7 +145,7 @@ mod tests {
         assert!(watch.open.is_empty());
         text += &line("action-starting", "9-fencing-shot", "null");
         std::fs::write(&path, &text).unwrap();
-        let fresh = watch.look().unwrap();
+        let fresh = watch.query().unwrap();
         assert_eq!((fresh[0].place().as_str(), fresh[0].node.as_deref()), ("boot (fencing shot)", None));
         assert_eq!(watch.failure, None);
     }

@@ -5,9 +5,9 @@ use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use hapair::features::backup::catalog::{Saved, Snapshot};
+use hapair::features::backup::catalog::{SavedBackup, Snapshot};
 use hapair::features::backup::manifest::Manifest;
-use hapair::features::backup::protocol::Which;
+use hapair::features::backup::protocol::RepositoryChoice;
 use serde_json::{Value, json};
 
 use crate::executable;
@@ -186,18 +186,21 @@ impl Node {
         fs::read(self.path(DISK)).unwrap()
     }
 
-    fn restic_in(&self, which: Which, words: &str) -> String {
-        self.run(&format!("{} --no-lock --quiet {words}", if which == Which::Copy { "restic_copy" } else { "restic" }))
-            .unwrap()
+    fn restic_in(&self, which: RepositoryChoice, words: &str) -> String {
+        self.run(&format!(
+            "{} --no-lock --quiet {words}",
+            if which == RepositoryChoice::Copy { "restic_copy" } else { "restic" }
+        ))
+        .unwrap()
     }
 
-    pub(super) fn snapshots(&self, which: Which) -> Vec<Snapshot> {
+    pub(super) fn snapshots(&self, which: RepositoryChoice) -> Vec<Snapshot> {
         Snapshot::parse(&self.restic_in(which, "snapshots --json")).unwrap()
     }
 
     /// The arguments of a job that restores the latest backup, found as `hapair backup restore` does.
-    pub(super) fn latest(&self, which: Which) -> String {
-        let saved = Saved::all(&self.snapshots(which)).pop().unwrap();
+    pub(super) fn latest(&self, which: RepositoryChoice) -> String {
+        let saved = SavedBackup::all(&self.snapshots(which)).pop().unwrap();
         let mut manifest =
             Manifest::parse(&self.restic_in(which, &format!("dump {} /web.manifest", saved.id))).unwrap();
         let mut volume = manifest.volumes.remove(0);
@@ -206,7 +209,7 @@ impl Node {
     }
 
     /// Destroys the disk, restores the latest backup, and returns the disk's content.
-    pub(super) fn restored(&self, which: Which) -> Result<Vec<u8>, String> {
+    pub(super) fn restored(&self, which: RepositoryChoice) -> Result<Vec<u8>, String> {
         self.write(DISK, "lost");
         self.job("restore", &self.latest(which)).map(|_| self.disk())
     }
@@ -237,7 +240,7 @@ impl Node {
 
     /// For each age in days, the short snapshot ids: the volume's, then the manifest's.
     pub(super) fn ids<const N: usize>(&self, days: [i64; N]) -> [Vec<String>; N] {
-        let mut all = self.snapshots(Which::First);
+        let mut all = self.snapshots(RepositoryChoice::First);
         all.sort_by_key(Snapshot::is_manifest);
         days.map(|days| {
             all.iter().filter(|it| it.tag("run") == Some(&days.to_string())).map(|it| it.id[..8].to_owned()).collect()

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use hapair::features::backup::catalog::Saved;
-use hapair::features::backup::protocol::Which::First;
+use hapair::features::backup::catalog::SavedBackup;
+use hapair::features::backup::protocol::RepositoryChoice::First;
 
 use super::node::{Node, OTHER, OWN};
 
@@ -110,7 +110,8 @@ fn the_timer_follows_each_vms_schedule_and_spares_the_upload_of_a_failed_backup(
         node.write(&format!("etc/hapair/backup/vms/{vm}"), &format!("{web}schedule {schedule}\n"));
     }
     let ago = |hours: i64| (jiff::Timestamp::now().as_second() - hours * 3600).to_string();
-    let vms = || Saved::all(&node.snapshots(First)).into_iter().map(|saved| saved.vm).collect::<Vec<_>>().join(" ");
+    let vms =
+        || SavedBackup::all(&node.snapshots(First)).into_iter().map(|saved| saved.vm).collect::<Vec<_>>().join(" ");
     node.run("due").unwrap();
     assert_eq!(vms(), "hourly web");
     assert!(node.note("backup-kept-web").contains(" 1 ") && !peer.note("backup-done-web").is_empty());

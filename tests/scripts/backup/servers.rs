@@ -2,8 +2,8 @@
 
 use std::net::{TcpListener, TcpStream};
 
-use hapair::features::backup::catalog::Saved;
-use hapair::features::backup::protocol::Which::{Copy, First};
+use hapair::features::backup::catalog::SavedBackup;
+use hapair::features::backup::protocol::RepositoryChoice::{Copy, First};
 use serde_json::json;
 
 use super::node::{MIB, Node, OWN, PASSWORD, restic, wait_until};
@@ -96,7 +96,7 @@ fn through_the_copy(node: &Node, copy: &str) {
     node.fill(6 * MIB, &[0]);
     node.job("backup", "").unwrap();
     node.run("copy").unwrap();
-    let count = || Saved::all(&node.snapshots(Copy)).len();
+    let count = || SavedBackup::all(&node.snapshots(Copy)).len();
     assert_eq!(count(), 1, "what has expired is not copied");
 
     let disk = node.fill(9 * MIB, &[0, 5 * MIB]);

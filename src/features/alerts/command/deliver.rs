@@ -10,7 +10,7 @@ use super::message::Message;
 use crate::answers::{Alerts, Secret};
 use crate::node::local::Local;
 use crate::node::{Cmd, Transport as _};
-use crate::ui::report::words::harmless;
+use crate::ui::report::words::sanitize;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -125,7 +125,7 @@ fn mail(sender: &str, to: &str, message: &Message) -> String {
         "From: \"hapair on {}\" <{sender}>\nTo: {to}\nDate: {date}\nMessage-ID: <{id}>\nSubject: {subject}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\n\
          Content-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: 8bit\n\n{}\n",
         message.from,
-        harmless(&message.text)
+        sanitize(&message.text)
     )
 }
 

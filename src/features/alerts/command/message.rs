@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::judge::status::trouble::{Kind, Property, Trouble};
+use crate::diagnosis::status::problem::{Kind, Problem, Property};
 
 /// A root cause: a problem that is not the consequence of another problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Problem {
+pub(super) struct ReportedProblem {
     /// The kind of problem. Stored as text, because the record may come from a release that knows more kinds.
     name: String,
     node: Option<String>,
@@ -14,9 +14,9 @@ pub(super) struct Problem {
     pub(super) what: String,
 }
 
-impl Problem {
-    pub(super) fn of(trouble: &Trouble) -> Self {
-        let Trouble { kind, node, resource, what, .. } = trouble.clone();
+impl ReportedProblem {
+    pub(super) fn of(problem: &Problem) -> Self {
+        let Problem { kind, node, resource, what, .. } = problem.clone();
         Self { name: kind.to_string(), node, resource, what }
     }
 
@@ -61,8 +61,8 @@ pub(super) struct Message {
     pub(super) healthy: bool,
     pub(super) subject: String,
     pub(super) text: String,
-    pub(super) new: Vec<Problem>,
-    pub(super) resolved: Vec<Problem>,
+    pub(super) new: Vec<ReportedProblem>,
+    pub(super) resolved: Vec<ReportedProblem>,
 }
 
 impl Message {
@@ -76,9 +76,9 @@ impl Message {
 mod tests {
     use super::*;
 
-    fn problem(name: &str, node: &str, resource: &str) -> Problem {
+    fn problem(name: &str, node: &str, resource: &str) -> ReportedProblem {
         let (node, resource) = (Some(node.to_owned()), Some(resource.to_owned()));
-        Problem { name: name.to_owned(), node, resource, what: String::new() }
+        ReportedProblem { name: name.to_owned(), node, resource, what: String::new() }
     }
 
     #[test]

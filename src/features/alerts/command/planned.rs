@@ -1,45 +1,45 @@
 //! Recognises problems caused by planned work, which raise no alert. Such a problem is reported if it outlasts the
 //! work.
 
-use crate::judge::status::ClusterStatus;
-use crate::judge::status::trouble::{Kind, Property, Trouble};
-use crate::judge::status::under_way::is_caused_by;
-use crate::run::record::{DEAD_AFTER, Held};
+use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::status::problem::{Kind, Problem, Property};
+use crate::diagnosis::status::under_way::is_caused_by;
+use crate::run::record::{DEAD_AFTER, NodeLock};
 
 /// Seconds after which a node that is still drained counts as forgotten.
 const FORGOTTEN: i64 = 4 * 3600;
 
 /// Whether the problem results from maintenance on a node that hapair drained recently.
-fn is_maintenance(status: &ClusterStatus, trouble: &Trouble) -> bool {
+fn is_maintenance(status: &ClusterStatus, problem: &Problem) -> bool {
     let Some(view) = &status.view else { return false };
     let is_recent = |name: &str| {
         status.nodes.iter().flatten().any(|node| node.drained_for(name).is_some_and(|age| age < FORGOTTEN))
     };
     let Some(drained) = view.nodes.iter().find(|node| node.standby && is_recent(&node.name)) else { return false };
-    let is_about_vm = status.vms.iter().any(|vm| trouble.resource.as_ref() == Some(&vm.name));
-    (trouble.kind.has(Property::NodeAway) && trouble.node.as_ref() == Some(&drained.name))
-        || trouble.kind.has(Property::PeerAway)
-        || (trouble.kind == Kind::ResourceDown && !is_about_vm)
+    let is_about_vm = status.vms.iter().any(|vm| problem.resource.as_ref() == Some(&vm.name));
+    (problem.kind.has(Property::NodeAway) && problem.node.as_ref() == Some(&drained.name))
+        || problem.kind.has(Property::PeerAway)
+        || (problem.kind == Kind::ResourceDown && !is_about_vm)
 }
 
 /// Whether the problem results from planned work. `locks` contains the nodes' lock as read before and after the status
 /// query.
-pub(super) fn is_planned(status: &ClusterStatus, locks: &[Held], trouble: &Trouble) -> bool {
+pub(super) fn is_planned(status: &ClusterStatus, locks: &[NodeLock], problem: &Problem) -> bool {
     let mut commands =
         locks.iter().filter(|lock| lock.age < DEAD_AFTER).filter_map(|lock| lock.who.split_once(": hapair "));
     let has_job = |vm: &String| status.nodes.iter().flatten().any(|node| node.notes.contains_key(&format!("job-{vm}")));
-    (trouble.kind == Kind::RestoreUnfinished && trouble.resource.as_ref().is_some_and(has_job))
-        || is_maintenance(status, trouble)
-        || status.under_way.iter().any(|run| is_caused_by(&run.command, status, trouble))
-        || commands.any(|(_, command)| is_caused_by(command, status, trouble))
+    (problem.kind == Kind::RestoreUnfinished && problem.resource.as_ref().is_some_and(has_job))
+        || is_maintenance(status, problem)
+        || status.under_way.iter().any(|run| is_caused_by(&run.command, status, problem))
+        || commands.any(|(_, command)| is_caused_by(command, status, problem))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::status::node::NodeStatus;
-    use crate::judge::status::proof::State;
-    use crate::judge::status::tests::{CIB, answers, node_with, view};
+    use crate::diagnosis::status::node::NodeStatus;
+    use crate::diagnosis::status::proof::State;
+    use crate::diagnosis::status::tests::{CIB, answers, node_with, view};
     use crate::pair::cluster::ClusterView;
 
     /// Returns the causes that are reported when node2 was drained at time 0.
@@ -49,10 +49,10 @@ mod tests {
         change(&mut view);
         let outputs = [("cib", &CIB.replace("<configuration>", mark)[..]), ("notes", &format!("now {now}"))];
         let node = NodeStatus { cluster: Ok(view), ..node_with(&answers(), &outputs) };
-        let status = ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)]);
-        let locks = Vec::from_iter(lock.map(|(command, age)| Held {
+        let status = ClusterStatus::evaluate(&answers(), [Ok(node.clone()), Ok(node)]);
+        let locks = Vec::from_iter(lock.map(|(command, age)| NodeLock {
             owner: String::new(),
-            who: crate::run::lock::who(command),
+            who: crate::run::lock::describe_owner(command),
             age,
         }));
         status.causes().filter(|it| !is_planned(&status, &locks, it)).map(|it| it.kind.name()).collect()
@@ -80,8 +80,8 @@ mod tests {
     #[test]
     fn a_forced_stop_is_reported_unless_that_vm_is_being_removed() {
         let node = node_with(&answers(), &[("notes", "forced-stop-vm01 \n")]);
-        let status = ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)]);
-        let forced = status.troubles.iter().find(|it| it.kind.name() == "vm-forced-stop").expect("a trouble");
+        let status = ClusterStatus::evaluate(&answers(), [Ok(node.clone()), Ok(node)]);
+        let forced = status.problems.iter().find(|it| it.kind.name() == "vm-forced-stop").expect("a trouble");
         let commands = ["vm remove vm01", "vm remove vm02", "vm stop vm01", "shutdown"];
         assert_eq!(commands.map(|command| is_caused_by(command, &status, forced)), [true, false, false, false]);
     }
@@ -101,8 +101,8 @@ mod tests {
     fn an_install_hides_only_the_loss_of_a_node_whose_fencing_it_proves() {
         let mut node = node_with(&answers(), &[]);
         node.cluster.as_mut().expect("a view").nodes[1].online = false;
-        let mut status = ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)]);
-        let lost = status.troubles.iter().find(|it| it.kind.name() == "node-offline").expect("a trouble").clone();
+        let mut status = ClusterStatus::evaluate(&answers(), [Ok(node.clone()), Ok(node)]);
+        let lost = status.problems.iter().find(|it| it.kind.name() == "node-offline").expect("a trouble").clone();
         for (states, is_quiet) in [
             ([State::Proved, State::Never], true),
             ([State::Void, State::Proved], false),

@@ -7,11 +7,11 @@ use anyhow::{Context as _, Result};
 use super::choice::{Choice, Owner, catalog, manifest, with_install};
 use super::{configured, describe, restore};
 use crate::command::operation::Options;
-use crate::command::say;
+use crate::command::print_message;
 use crate::exit::{self, WrongUsage};
-use crate::features::backup::catalog::{Saved, is_future};
+use crate::features::backup::catalog::{SavedBackup, is_future};
 use crate::features::backup::manifest::Description;
-use crate::features::backup::protocol::Which;
+use crate::features::backup::protocol::RepositoryChoice;
 use crate::run::setup::Setup;
 
 /// The options of `backup restore --all`.
@@ -20,7 +20,7 @@ pub struct Request {
     /// The id of any backup of the pair whose VMs are restored.
     pub id: Option<String>,
     /// The repository to restore from.
-    pub which: Which,
+    pub which: RepositoryChoice,
     /// Passed on to the restore of each VM.
     pub bridge: Option<String>,
 }
@@ -38,25 +38,25 @@ pub fn run(load: &dyn Fn() -> Result<Setup>, request: &Request, options: &Option
     all.retain(|saved| !is_future(saved.time, jiff::Timestamp::now()));
     let newest = newest_of_pair(&all, &owner, request.id.as_deref())?;
     let its = all.iter().filter(|saved| (&saved.cluster, &saved.install) == (&newest.cluster, &newest.install));
-    let mut latest: BTreeMap<&str, &Saved> = its.map(|saved| (saved.vm.as_str(), saved)).collect();
+    let mut latest: BTreeMap<&str, &SavedBackup> = its.map(|saved| (saved.vm.as_str(), saved)).collect();
     // A removed VM's last backups stay in the repository, so restore only the VMs that the newest manifest lists.
     if let Some(vms) = manifest(&pair, newest, request.which).ok().and_then(|manifest| manifest.vms) {
         for vm in vms.iter().filter(|vm| !latest.contains_key(vm.as_str())) {
-            say(&format!("warning: {} had a VM {vm}, of which there is no backup", newest.cluster));
+            print_message(&format!("warning: {} had a VM {vm}, of which there is no backup", newest.cluster));
         }
         latest.retain(|name, _| vms.iter().any(|vm| vm == name));
     }
     let (mut wanted, mut failed) = (BTreeMap::new(), Vec::new());
     for (vm, saved) in &latest {
         if setup.answers.vm(vm).is_some() && !restore::is_unfinished(&pair, vm)? {
-            say(&format!("{vm} is on this pair, and stays as it is."));
+            print_message(&format!("{vm} is on this pair, and stays as it is."));
         } else {
             // If the manifest is unusable, the VM's own restore reports that later.
             wanted.insert(*vm, manifest(&pair, saved, request.which).map(|it| it.description).unwrap_or_default());
         }
     }
     let order = in_order(&wanted);
-    say(&if order.is_empty() {
+    print_message(&if order.is_empty() {
         "Nothing to do.".to_owned()
     } else {
         format!("Restoring {} of {}.", order.join(", "), with_install(newest))
@@ -64,7 +64,7 @@ pub fn run(load: &dyn Fn() -> Result<Setup>, request: &Request, options: &Option
     for vm in order {
         let saved = latest[vm];
         if options.dry_run {
-            say(&describe(saved));
+            print_message(&describe(saved));
             continue;
         }
         let choice = Choice { vm: vm.to_owned(), id: Some(saved.id.clone()), before: None, which: request.which };
@@ -76,14 +76,14 @@ pub fn run(load: &dyn Fn() -> Result<Setup>, request: &Request, options: &Option
             Ok(exit::DONE) => continue,
             Ok(exit::INTERRUPTED) => return Ok(exit::INTERRUPTED),
             Ok(_) => {}
-            Err(error) => say(format!("hapair: {vm}: {error:#}").trim_end()),
+            Err(error) => print_message(format!("hapair: {vm}: {error:#}").trim_end()),
         }
         failed.push(vm);
     }
     if failed.is_empty() {
         return Ok(exit::DONE);
     }
-    say(&format!(
+    print_message(&format!(
         "Not restored: {}. Correct that and run this command again, or restore each by its name.",
         failed.join(", ")
     ));
@@ -92,11 +92,11 @@ pub fn run(load: &dyn Fn() -> Result<Setup>, request: &Request, options: &Option
 
 /// Returns the latest backup of the pair to restore from. A new pair soon has backups of its own, so other pairs are
 /// preferred: first those with this pair's name, then any other.
-fn newest_of_pair<'a>(all: &'a [Saved], owner: &Owner<'_>, id: Option<&str>) -> Result<&'a Saved> {
+fn newest_of_pair<'a>(all: &'a [SavedBackup], owner: &Owner<'_>, id: Option<&str>) -> Result<&'a SavedBackup> {
     const LIST: &str = "`hapair backup list` shows them";
-    let is_same = |a: &Saved, b: &Saved| (&a.cluster, &a.install) == (&b.cluster, &b.install);
-    let groups: [&dyn Fn(&Saved) -> bool; 3] = [&|it| owner.is_namesake(it), &|it| !owner.owns(it), &|_| true];
-    let found: Vec<&Saved> = match id {
+    let is_same = |a: &SavedBackup, b: &SavedBackup| (&a.cluster, &a.install) == (&b.cluster, &b.install);
+    let groups: [&dyn Fn(&SavedBackup) -> bool; 3] = [&|it| owner.is_namesake(it), &|it| !owner.owns(it), &|_| true];
+    let found: Vec<&SavedBackup> = match id {
         Some(id) => all.iter().filter(|saved| id.starts_with(&saved.id)).collect(),
         None => groups
             .iter()

@@ -4,11 +4,11 @@ use anyhow::Result;
 use jiff::Timestamp;
 
 use super::not_installed;
-use crate::command::say;
+use crate::command::print_message;
 use crate::exit::WrongUsage;
-use crate::features::backup::catalog::{LIST, Saved, Snapshot, is_future};
+use crate::features::backup::catalog::{LIST, SavedBackup, Snapshot, is_future};
 use crate::features::backup::manifest::Manifest;
-use crate::features::backup::protocol::{Which, read_install};
+use crate::features::backup::protocol::{RepositoryChoice, read_install};
 use crate::node::{At, Cmd, Pair};
 use crate::pair::vm_id::VmId;
 use crate::run::failure::{Failure, failed, refused, unreachable};
@@ -24,11 +24,11 @@ pub struct Choice {
     /// If no id is given, only backups taken up to this time are considered.
     pub before: Option<Timestamp>,
     /// The repository that contains the backup.
-    pub which: Which,
+    pub which: RepositoryChoice,
 }
 
 /// Reads from the repository, through the first node that responds.
-fn ask_repository(pair: &Pair, read: &Cmd) -> Result<String, Failure> {
+fn query_repository(pair: &Pair, read: &Cmd) -> Result<String, Failure> {
     let first = pair.at(At::First).exec(read).map(|output| (At::First, output));
     let reply = first.or_else(|_| pair.at(At::Second).exec(read).map(|output| (At::Second, output)));
     let (at, output) = reply.map_err(|lost| unreachable(&pair.at(At::Second).name, &lost))?;
@@ -52,28 +52,32 @@ pub(super) struct Owner<'a> {
 }
 
 impl Owner<'_> {
-    pub(super) fn owns(&self, saved: &Saved) -> bool {
+    pub(super) fn owns(&self, saved: &SavedBackup) -> bool {
         saved.cluster == self.cluster && saved.install == self.install
     }
 
     /// Whether a backup carries this pair's name but is not known to belong to this install.
-    pub(super) fn is_namesake(&self, saved: &Saved) -> bool {
+    pub(super) fn is_namesake(&self, saved: &SavedBackup) -> bool {
         saved.cluster == self.cluster && !self.owns(saved)
     }
 }
 
 /// Returns all backups in the repository, oldest first, and the identity of this pair.
-pub(super) fn catalog<'a>(setup: &'a Setup, pair: &Pair, which: Which) -> Result<(Vec<Saved>, Owner<'a>)> {
-    if which == Which::Copy && setup.answers.backup.as_ref().is_none_or(|backup| backup.copy.is_none()) {
+pub(super) fn catalog<'a>(
+    setup: &'a Setup,
+    pair: &Pair,
+    which: RepositoryChoice,
+) -> Result<(Vec<SavedBackup>, Owner<'a>)> {
+    if which == RepositoryChoice::Copy && setup.answers.backup.as_ref().is_none_or(|backup| backup.copy.is_none()) {
         return Err(WrongUsage("the answers have no `backup.copy`; leave out --copy".to_owned()).into());
     }
-    let all = Saved::all(&Snapshot::parse(&ask_repository(pair, &which.restic(&LIST))?)?);
-    let install = Some(ask_repository(pair, &read_install())?.trim().to_owned()).filter(|id| !id.is_empty());
+    let all = SavedBackup::all(&Snapshot::parse(&query_repository(pair, &which.restic(&LIST))?)?);
+    let install = Some(query_repository(pair, &read_install())?.trim().to_owned()).filter(|id| !id.is_empty());
     Ok((all, Owner { cluster: &setup.answers.cluster, install }))
 }
 
 /// Formats a backup's pair with its install id, which distinguishes pairs that have the same name.
-pub(super) fn with_install(saved: &Saved) -> String {
+pub(super) fn with_install(saved: &SavedBackup) -> String {
     format!("{} (install {:.8})", saved.cluster, saved.install.as_deref().unwrap_or("unknown"))
 }
 
@@ -81,17 +85,22 @@ impl Choice {
     /// Selects the backup. Without an id, this install's backups are preferred, then backups under this pair's name,
     /// then any. Backups of other installs are used only if they all come from one install. `present` is the id of this
     /// pair's VM with the requested name, if there is one; then only that VM's backups are considered.
-    fn select<'a>(&self, all: &'a [Saved], owner: &Owner<'_>, present: Option<&VmId>) -> Result<&'a Saved, WrongUsage> {
+    fn select<'a>(
+        &self,
+        all: &'a [SavedBackup],
+        owner: &Owner<'_>,
+        present: Option<&VmId>,
+    ) -> Result<&'a SavedBackup, WrongUsage> {
         let (vm, list) = (&self.vm, "`hapair backup list` shows them");
         let is_meant =
-            |saved: &&Saved| saved.vm == *vm && (self.id.is_some() || !is_future(saved.time, Timestamp::now()));
+            |saved: &&SavedBackup| saved.vm == *vm && (self.id.is_some() || !is_future(saved.time, Timestamp::now()));
         let mut of_vm = all.iter().rev().filter(is_meant);
         if let Some(id) = &self.id {
             return of_vm
                 .find(|saved| id.starts_with(&saved.id))
                 .ok_or_else(|| WrongUsage(format!("{vm} has no backup {id}; {list}")));
         }
-        let is_in_time = |saved: &&Saved| self.before.is_none_or(|limit| saved.time <= limit);
+        let is_in_time = |saved: &&SavedBackup| self.before.is_none_or(|limit| saved.time <= limit);
         let (first, of_vm) = (of_vm.clone().next_back(), of_vm.filter(is_in_time));
         if let Some(first) = first.filter(|first| !is_in_time(first)) {
             return Err(WrongUsage(format!(
@@ -120,12 +129,12 @@ impl Choice {
         Ok(latest)
     }
 
-    pub(super) fn find(&self, setup: &Setup, pair: &Pair) -> Result<(Saved, Manifest)> {
+    pub(super) fn find(&self, setup: &Setup, pair: &Pair) -> Result<(SavedBackup, Manifest)> {
         let (all, owner) = catalog(setup, pair, self.which)?;
         let present = setup.answers.vm(&self.vm).filter(|_| self.id.is_none()).map(|vm| VmId::recorded(pair, &vm.name));
         let saved = self.select(&all, &owner, present.as_ref())?;
         if owner.is_namesake(saved) {
-            say(&format!(
+            print_message(&format!(
                 "warning: the backup {} is of {}, which may be another pair of this name",
                 saved.id,
                 with_install(saved)
@@ -136,10 +145,10 @@ impl Choice {
 }
 
 /// Reads a backup's manifest, and replaces the volumes' snapshot ids with the ids that they have in this repository.
-pub(super) fn manifest(pair: &Pair, saved: &Saved, which: Which) -> Result<Manifest, Failure> {
+pub(super) fn manifest(pair: &Pair, saved: &SavedBackup, which: RepositoryChoice) -> Result<Manifest, Failure> {
     let unusable =
         |why: &str| refused(None, format!("the backup {} can't be used: {why}", saved.id), "choose another with --id");
-    let mut manifest = Manifest::parse(&ask_repository(pair, &saved.read_manifest(which))?)
+    let mut manifest = Manifest::parse(&query_repository(pair, &saved.read_manifest(which))?)
         .map_err(|why| unusable(&format!("{why:#}")))?;
     for volume in &mut manifest.volumes {
         saved
@@ -167,7 +176,7 @@ mod tests {
                 text.split_once('/').map_or((text, None), |(name, id)| (name, Some(id.to_owned())));
             Owner { cluster, install }
         }
-        let saved = |((text, vm_id), number): (&(&str, VmId), u32)| Saved {
+        let saved = |((text, vm_id), number): (&(&str, VmId), u32)| SavedBackup {
             id: number.to_string(),
             vm: "web".to_owned(),
             vm_id: vm_id.clone(),
@@ -178,8 +187,9 @@ mod tests {
             guest: "off".to_owned(),
             volumes: Vec::new(),
         };
-        let all: Vec<Saved> = all.iter().zip(1..).map(saved).collect();
-        let choice = Choice { vm: "web".to_owned(), id: id.map(str::to_owned), before: None, which: Which::First };
+        let all: Vec<SavedBackup> = all.iter().zip(1..).map(saved).collect();
+        let choice =
+            Choice { vm: "web".to_owned(), id: id.map(str::to_owned), before: None, which: RepositoryChoice::First };
         choice.select(&all, &owner(asks), present).map_or_else(|_| "none".to_owned(), |saved| saved.id.clone())
     }
 

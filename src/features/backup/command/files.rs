@@ -1,5 +1,5 @@
 //! `hapair backup files`: a node reads files from a backup and streams them to this machine. The node's side is in
-//! `src/backup/files.rs`.
+//! `src/features/backup/node/files.rs`.
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, BufRead as _, PipeReader, Write as _};
@@ -12,7 +12,7 @@ use base64::Engine as _;
 
 use super::choice::Choice;
 use super::{configured, describe};
-use crate::command::{print, say};
+use crate::command::{print, print_message};
 use crate::exit::WrongUsage;
 use crate::features::backup::protocol::PROGRAM;
 use crate::node::process::Process;
@@ -54,9 +54,9 @@ pub fn run(setup: &Setup, choice: &Choice, request: &Request) -> Result<()> {
     if let Some(target) = target.as_ref().filter(|target| target.symlink_metadata().is_ok()) {
         return Err(WrongUsage(format!("{} exists already; choose another folder with --out", target.display())).into());
     }
-    let pair = setup.connect_what_answers()?;
+    let pair = setup.connect_available_read_only()?;
     let (saved, manifest) = choice.find(setup, &pair)?;
-    say(&describe(&saved));
+    print_message(&describe(&saved));
     let disks = manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME);
     let volumes: String = disks.map(|volume| volume.arguments(choice.which, &saved.vm, "none")).collect();
     let mut words = vec![PROGRAM, "files", "--path", &path];
@@ -65,19 +65,19 @@ pub fn run(setup: &Setup, choice: &Choice, request: &Request) -> Result<()> {
     );
     words.extend(volumes.split_whitespace());
     let Some((folder, target)) = request.out.as_ref().zip(target) else {
-        return ask(setup, &pair, &words, &mut |_, text| print(&format!("{text}\n")));
+        return stream_from_node(setup, &pair, &words, &mut |_, text| print(&format!("{text}\n")));
     };
 
-    fetch(folder, &target, |take| ask(setup, &pair, &words, take))?;
-    say(&format!("Fetched: {}", target.display()));
+    fetch(folder, &target, |take| stream_from_node(setup, &pair, &words, take))?;
+    print_message(&format!("Fetched: {}", target.display()));
     Ok(())
 }
 
 /// A callback that receives each line of the node's reply, split into its first word and the rest.
-type Take<'a> = &'a mut (dyn FnMut(&str, &str) -> Result<()> + Send + 'a);
+type LineHandler<'a> = &'a mut (dyn FnMut(&str, &str) -> Result<()> + Send + 'a);
 
 /// Downloads to `target`. Until the download is complete, it stays in a temporary folder that other users can't read.
-fn fetch(folder: &Path, target: &Path, ask: impl FnOnce(Take<'_>) -> Result<()>) -> Result<()> {
+fn fetch(folder: &Path, target: &Path, ask: impl FnOnce(LineHandler<'_>) -> Result<()>) -> Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("{} can't be created", folder.display()))?;
     let partial = tempfile::Builder::new()
         .prefix(".hapair-")
@@ -125,7 +125,7 @@ fn receive(mut stream: PipeReader, is_folder: bool, new: &Path) -> io::Result<()
 }
 
 /// Runs a command on a node, and passes each line of the reply to `take`, except for the final status line.
-fn ask(setup: &Setup, pair: &Pair, words: &[&str], take: Take<'_>) -> Result<()> {
+fn stream_from_node(setup: &Setup, pair: &Pair, words: &[&str], take: LineHandler<'_>) -> Result<()> {
     let answers = |at: &At| pair.at(*at).exec(&Cmd::read(["true"])).is_ok();
     let at = setup.local().or_else(|| At::BOTH.into_iter().find(answers)).unwrap_or(At::First);
     let (node, mut end) = (pair.at(at), None);

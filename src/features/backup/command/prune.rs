@@ -6,9 +6,9 @@ use clap::{ArgGroup, Args};
 use serde_json::json;
 
 use super::describe;
-use crate::command::{print, print_json, say};
+use crate::command::{print, print_json, print_message};
 use crate::exit::WrongUsage;
-use crate::features::backup::catalog::{Saved, Snapshot, is_future};
+use crate::features::backup::catalog::{SavedBackup, Snapshot, is_future};
 use crate::features::backup::node::prune::expire;
 use crate::features::backup::node::restic::Restic;
 use crate::features::backup::node::retention::Policy;
@@ -60,16 +60,19 @@ pub fn run(request: &Request, dry_run: bool, format: Format) -> Result<()> {
     let restic = Restic::elsewhere(&request.repository, request.password_file.as_deref());
     let policy = Policy { keep, within_days: request.keep_within, needed: Vec::new() };
     let is_meant = |snapshot: &Snapshot| request.pair.as_ref().is_none_or(|pair| *pair == snapshot.cluster);
-    let [expired, all] = expire(&restic, &policy, is_meant, dry_run)?.map(|snapshots| Saved::all(&snapshots));
+    let [expired, all] = expire(&restic, &policy, is_meant, dry_run)?.map(|snapshots| SavedBackup::all(&snapshots));
     for saved in all.iter().filter(|saved| is_future(saved.time, jiff::Timestamp::now())) {
-        say(&format!("warning: this is dated in the future, so a clock is wrong or it is forged. {}", describe(saved)));
+        print_message(&format!(
+            "warning: this is dated in the future, so a clock is wrong or it is forged. {}",
+            describe(saved)
+        ));
     }
     if format == Format::Json {
         print_json(&format!("{:#}\n", json!({"expired": expired})))?;
     } else {
         print(&expired.iter().map(|saved| format!("{}\n", describe(saved))).collect::<String>())?;
     }
-    say(&format!(
+    print_message(&format!(
         "{} of {} backups {}.",
         expired.len(),
         all.len(),

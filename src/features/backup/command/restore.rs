@@ -13,11 +13,11 @@ use crate::command::vm::copy::{self, Naming};
 use crate::command::vm::definition::{disks_and_files, steps_for_all_vms};
 use crate::command::vm::described::refuse_other_file;
 use crate::command::vm::kept_disk::{self, has_disk, refuse_importing};
-use crate::command::{alone, install, say, vm};
+use crate::command::{alone, install, print_message, vm};
 use crate::exit;
-use crate::features::backup::catalog::Saved;
+use crate::features::backup::catalog::SavedBackup;
 use crate::features::backup::manifest::Manifest;
-use crate::features::backup::protocol::{TPM_FILE, Which};
+use crate::features::backup::protocol::{RepositoryChoice, TPM_FILE};
 use crate::features::backup::variables as backup;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::cluster::ResourceView;
@@ -26,7 +26,7 @@ use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::vm_id::VmId;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::secrets::Secrets;
-use crate::plan::variables::{Source, UEFI_VOLUME, backing};
+use crate::plan::variables::{UEFI_VOLUME, VariableSource, backing};
 use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
@@ -43,15 +43,15 @@ pub struct Request {
 
 /// The record of an unfinished restore, as written by `restore_note.sh`.
 #[derive(Debug)]
-struct Note {
+struct RestoreRecord {
     id: String,
     source: String,
     token: String,
     written: bool,
-    which: Which,
+    which: RepositoryChoice,
 }
 
-impl Note {
+impl RestoreRecord {
     fn read(pair: &Pair, vm: &str) -> Result<Option<Self>> {
         let read = Cmd::read(["cat", &format!("/var/lib/hapair/restore-{vm}")]);
         let outputs = pair.read_one([&read, &read]).map_err(unanswered(pair))?;
@@ -61,7 +61,7 @@ impl Note {
                 source: source.to_owned(),
                 token: token.to_owned(),
                 written: stage == "written",
-                which: if options.contains(&"--copy") { Which::Copy } else { Which::First },
+                which: if options.contains(&"--copy") { RepositoryChoice::Copy } else { RepositoryChoice::First },
             }),
             _ => None,
         };
@@ -71,7 +71,7 @@ impl Note {
 
 /// Whether a restore of this VM has started but not finished.
 pub(super) fn is_unfinished(pair: &Pair, vm: &str) -> Result<bool> {
-    Ok(Note::read(pair, vm)?.is_some())
+    Ok(RestoreRecord::read(pair, vm)?.is_some())
 }
 
 /// Restores a VM, and returns the exit code.
@@ -84,7 +84,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     let name = request.name.as_str();
     value::vm_name(name).map_err(exit::WrongUsage)?;
     let pair = alone::connect(setup, false)?;
-    let note = Note::read(&pair, name)?.filter(|note| note.source == request.choice.vm);
+    let note = RestoreRecord::read(&pair, name)?.filter(|note| note.source == request.choice.vm);
     // Resume with the backup that the interrupted restore used, even if a newer backup has been made since.
     let begun = note.as_ref().filter(|note| note.which == request.choice.which && request.choice.before.is_none());
     let id = request.choice.id.clone().or(begun.map(|note| note.id.clone()));
@@ -93,7 +93,9 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     let restore = Restore { request, saved, manifest, token: note.as_ref().map(|note| note.token.clone()), options };
     match setup.answers.vm(name) {
         Some(_) if note.is_some_and(|note| note.written) => {
-            say(&format!("The disks of {name} were written by a run that was interrupted; this finishes it."));
+            print_message(&format!(
+                "The disks of {name} were written by a run that was interrupted; this finishes it."
+            ));
             restore.start(setup)
         }
         Some(vm) => restore.overwrite(setup, vm),
@@ -116,7 +118,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
 
 struct Restore<'a> {
     request: &'a Request,
-    saved: Saved,
+    saved: SavedBackup,
     manifest: Manifest,
     /// The job token of an interrupted run. Reusing it avoids repeating that job's work.
     token: Option<String>,
@@ -135,18 +137,22 @@ impl Restore<'_> {
     }
 
     /// The operation that writes the volumes.
-    fn writing<'s>(&self, session: &Session<'s>, is_new: bool) -> Result<Operation<'s>> {
+    fn write_volumes_operation<'s>(&self, session: &Session<'s>, is_new: bool) -> Result<Operation<'s>> {
         let Session { setup, survey, pair, .. } = session;
         let (answers, name) = (&setup.answers, self.request.name.as_str());
-        let source =
-            Source { answers, platform: &survey.platform, secrets: &Secrets::placeholders(), found: &survey.found };
+        let source = VariableSource {
+            answers,
+            platform: &survey.platform,
+            secrets: &Secrets::placeholders(),
+            found: &survey.found,
+        };
         let (vm, variables) = answers
             .vms
             .iter()
             .zip(source.vms())
             .find(|(vm, _)| vm.name == name)
             .context("the VM is not in the answers")?;
-        let targets = backup::targets(answers, vm, &variables);
+        let targets = backup::restore_targets(answers, vm, &variables);
         let (mut volumes, mut peer_volumes, mut preview) = (String::new(), String::new(), describe(&self.saved));
         for volume in &self.manifest.volumes {
             let Some((_, target)) = targets.iter().find(|(number, _)| *number == volume.number) else {
@@ -191,7 +197,7 @@ impl Restore<'_> {
             "peer": answers.names()[at.peer()],
             "volumes": volumes,
             "peer_volumes": peer_volumes,
-            "from_copy": self.request.choice.which == Which::Copy,
+            "from_copy": self.request.choice.which == RepositoryChoice::Copy,
             "is_new": is_new,
             "overwrites": !is_new,
         });
@@ -220,10 +226,10 @@ impl Restore<'_> {
             .into());
         }
         let runner = Runner::begin(setup, &self.command(), self.options)?;
-        let session = runner.survey_even_one()?;
+        let session = runner.survey_allowing_absent()?;
         let state = vm::query(&session, name)?;
         let resource = state.view.resources.iter().find(|resource| resource.id == *name);
-        if state.runs_on().is_some() || !resource.is_some_and(ResourceView::is_to_stop) {
+        if state.runs_on().is_some() || !resource.is_some_and(ResourceView::is_target_stopped) {
             let next = format!("to overwrite it, first: hapair vm stop {name}; to keep it, {as_new}");
             return Err(refused(None, format!("there is a VM {name}, and it has not been stopped"), &next).into());
         }
@@ -244,14 +250,14 @@ impl Restore<'_> {
             }
         }
         let consent = Some(self.consent(&format!("The disks of {name}")));
-        runner.execute(&session, Operation { consent, ..self.writing(&session, false)? })
+        runner.execute(&session, Operation { consent, ..self.write_volumes_operation(&session, false)? })
     }
 
     /// Creates the VM's disks and files, and fills the disks.
     fn create(&self, next: &Setup, before: &Setup) -> Result<u8> {
         let (name, description) = (self.request.name.as_str(), &self.manifest.description);
         let runner = Runner::begin(next, &self.command(), self.options)?;
-        let mut session = runner.survey_even_one()?;
+        let mut session = runner.survey_allowing_absent()?;
         refuse_importing(&session, name)?;
         if session.survey.found.defined.contains(name) {
             let what = format!("the cluster has a resource {name}, which is not in the answers");
@@ -277,7 +283,7 @@ impl Restore<'_> {
         let (whole, _) = runner.install_plan(&session)?;
         install::check_for_vm(&session, name, &|text| runner.note(text))?;
         let plan = disks_and_files(&whole, name)?;
-        let mut operation = self.writing(&session, true)?;
+        let mut operation = self.write_volumes_operation(&session, true)?;
         // Write the restore record first: it tells a later run which VM these disks belong to.
         let mut writing = operation.plan.steps.remove(0);
         let mut noting = writing.clone();
@@ -307,7 +313,7 @@ impl Restore<'_> {
     fn start(&self, next: &Setup) -> Result<u8> {
         let name = self.request.name.as_str();
         let runner = Runner::begin(next, &self.command(), self.options)?;
-        let session = runner.survey_even_one()?;
+        let session = runner.survey_allowing_absent()?;
         let cluster_node = next.answers.names()[vm::query(&session, name)?.cluster_node];
         let (whole, _) = runner.install_plan(&session)?;
         let mut operation = Operation::load(

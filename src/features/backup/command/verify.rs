@@ -7,16 +7,16 @@ use super::choice::Choice;
 use super::{configured, describe, jobs, results, running};
 use crate::answers::{Answers, Layout};
 use crate::command::operation::{Operation, Options, Runner};
+use crate::diagnosis::status::ClusterStatus;
 use crate::features::backup::protocol::{TPM_FILE, tpm_file};
 use crate::features::backup::variables as backup;
-use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::pair::guest::isolated::{self, Isolation};
 use crate::pair::guest::{Guest, Need};
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::variables::{UEFI_VOLUME, language, uuid};
 use crate::run::failure::{Failure, refused};
-use crate::run::session::Needs;
+use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 /// The memory that QEMU and restic need in addition to the guest's.
@@ -31,7 +31,7 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
     configured(setup)?;
     let (answers, vm) = (&setup.answers, choice.vm.as_str());
     let runner = Runner::begin(setup, &format!("backup verify {vm}"), options)?;
-    let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
+    let session = runner.live(&Setup::connect_available, RequiredNodes::Either)?;
     let (saved, manifest) = choice.find(setup, &session.pair)?;
     let hypervisor = &manifest.description.hypervisor;
     if json!(answers.hypervisor.kind) != json!(hypervisor) || hypervisor == "stand-in" {
@@ -64,7 +64,7 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
         Some(job) => job,
         None => {
             let memory = Guest::read(language(answers), &config).ok().and_then(|guest| guest.memory_mib).unwrap_or(0);
-            let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
+            let (status, _) = ClusterStatus::quick_query(answers, &session.pair, None);
             (idle_node(answers, &status, vm, memory)?, format!("{}-{}", saved.id, run_id()))
         }
     };
@@ -93,7 +93,7 @@ fn own_files(answers: &Answers, vm: &str) -> Vec<String> {
         .into_iter()
         .flat_map(|guest| guest.needs)
         .filter_map(path)
-        .chain(backup::own_files(answers, vm))
+        .chain(backup::generated_files(answers, vm))
         .collect()
 }
 

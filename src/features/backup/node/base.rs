@@ -28,12 +28,12 @@ pub(super) struct Base {
     /// When all data was last read, in Unix seconds.
     pub(super) read_whole: i64,
     /// The thin snapshots, by volume number.
-    pub(super) volumes: BTreeMap<u32, Kept>,
+    pub(super) volumes: BTreeMap<u32, BaseSnapshot>,
 }
 
 /// One thin snapshot.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Kept {
+pub(super) struct BaseSnapshot {
     pub(super) name: String,
     pub(super) uuid: String,
     /// The number of sectors that the snapshot has allocated.
@@ -60,7 +60,7 @@ impl Base {
     }
 
     /// Replaces the VM's earlier base. If the pool is too full or there are no volumes, removes the base instead.
-    pub(super) fn keep(&self, vm: &str) -> Result<()> {
+    pub(super) fn save(&self, vm: &str) -> Result<()> {
         if self.volumes.is_empty() || thin::percent_used() >= TOO_FULL {
             return Ok(host::remove(&path(vm))?);
         }
@@ -74,7 +74,7 @@ pub(crate) fn snapshots(vm: &str) -> Vec<String> {
     Base::read(vm).into_iter().flat_map(|base| base.volumes.into_values()).map(|kept| kept.name).collect()
 }
 
-pub(super) fn give_up(vm: &str) -> Result<()> {
+pub(super) fn discard(vm: &str) -> Result<()> {
     if !path(vm).exists() {
         return Ok(());
     }
@@ -100,7 +100,7 @@ pub(super) fn make_room() -> Result<()> {
     all.sort_by_cached_key(|vm| host::modified(&path(vm)));
     for vm in all.iter().take_while(|_| thin::percent_used() >= TOO_FULL) {
         host::log(&format!("the pool is {TOO_FULL} % full: the next backup of {vm} reads all its data"));
-        give_up(vm)?;
+        discard(vm)?;
     }
     Ok(())
 }

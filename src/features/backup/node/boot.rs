@@ -25,7 +25,7 @@ use crate::pair::lvm::{GROUP, POOL};
 pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     let [limit, needs_agent, volumes @ ..] = arguments else { bail!("verify takes SECONDS NEEDS_AGENT VOLUMES") };
     let transfers = Transfer::parse(volumes)?;
-    fetch::expect(job, &transfers);
+    fetch::set_total(job, &transfers);
     let busy = busy::keep_from_pruning(job.host, busy::READ)?;
     job.check_space()?;
     for transfer @ Transfer { target, bytes, .. } in &transfers {
@@ -71,7 +71,7 @@ fn open_folder(folder: &Path) -> std::io::Result<()> {
 
 /// Creates a temporary volume or file.
 pub(crate) fn create(job: &Job<'_>, target: &str, bytes: u64) -> Result<()> {
-    job.temporary(&[target.to_owned()])?;
+    job.record_temporary(&[target.to_owned()])?;
     if let Some(name) = thin::name_of(target) {
         let size = format!("{}b", bytes.next_multiple_of(512));
         return host::run(&["lvcreate", "-q", "-y", "-V", &size, "--thinpool", &format!("{GROUP}/{POOL}"), "-n", name])
@@ -79,7 +79,7 @@ pub(crate) fn create(job: &Job<'_>, target: &str, bytes: u64) -> Result<()> {
     }
     let folder = Path::new(target).parent().context("not a path")?;
     if target.contains("/swtpm/") {
-        job.temporary(&[folder.parent().context("not a path")?.display().to_string()])?;
+        job.record_temporary(&[folder.parent().context("not a path")?.display().to_string()])?;
         fs::create_dir_all(folder)?;
     }
     open_folder(folder)?;
@@ -99,7 +99,7 @@ fn start_tpm(job: &Job<'_>, copy: &str, state: &str) -> Result<()> {
     let link = Path::new(&socket).parent().context("not a path")?;
     let definition = fs::read_to_string(job.file("input"))?;
     let folder = link.with_file_name(isolated::profile(&definition).context("the copy has no UUID")?);
-    job.temporary(&[link, &folder].map(|path| path.display().to_string()))?;
+    job.record_temporary(&[link, &folder].map(|path| path.display().to_string()))?;
     open_folder(&folder)?;
     host::remove(link)?;
     symlink(&folder, link)?;
@@ -111,7 +111,7 @@ fn start_tpm(job: &Job<'_>, copy: &str, state: &str) -> Result<()> {
 
 pub(crate) fn stop_copy(job: &Job<'_>) -> Result<()> {
     let copy = isolated::name(job.vm);
-    if guest::runs_here(job.host, &copy) { guest::order(job.host, ["destroy"; 2], &copy) } else { Ok(()) }
+    if guest::runs_here(job.host, &copy) { guest::run_domain_command(job.host, ["destroy"; 2], &copy) } else { Ok(()) }
 }
 
 /// Runs a scheduled test boot through `hapair backup verify`, which chooses the node and the backup.

@@ -5,7 +5,7 @@ use anyhow::{Result, bail};
 use super::host::{self, Host};
 use super::restic::{self, Restic};
 use super::{busy, diagnose, note};
-use crate::features::backup::protocol::Which;
+use crate::features::backup::protocol::RepositoryChoice;
 
 const PARTS: u64 = 10;
 
@@ -20,14 +20,16 @@ pub(super) fn run(host: &Host, all: bool) -> Result<()> {
     let all = all || note::time("backup-damaged").is_some();
     let data = if all { "--read-data".to_owned() } else { format!("--read-data-subset={part}/{PARTS}") };
     let mut damage = Vec::new();
-    for (which, key) in [(Which::First, "backup.repository"), (Which::Copy, "backup.copy")] {
+    for (which, key) in [(RepositoryChoice::First, "backup.repository"), (RepositoryChoice::Copy, "backup.copy")] {
         let Some(restic) = Restic::read("settings", which)? else { continue };
         // Try without restic's lock first, because the lock would block all backups for hours. Repeat a failed check
         // with the lock, because without it another machine's prune looks like damage.
-        match restic.run(&["--no-lock", "check", &data]).or_else(|_| restic.patiently(|| restic.run(&["check", &data])))
+        match restic
+            .run(&["--no-lock", "check", &data])
+            .or_else(|_| restic.retry_while_locked(|| restic.run(&["check", &data])))
         {
             Ok(_) => {}
-            Err(error) if restic::has_said(&error, diagnose::is_damaged) => {
+            Err(error) if restic::error_matches(&error, diagnose::is_damaged) => {
                 error.downcast_ref::<restic::Failed>().iter().for_each(|failed| host::log(failed.0.errors().trim()));
                 damage.push(key);
             }

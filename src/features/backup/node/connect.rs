@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, anyhow, ensure};
 use super::host::{self, ETC, Host};
 use super::note;
 use super::restic::{Failed, Restic};
-use crate::features::backup::protocol::Which;
+use crate::features::backup::protocol::RepositoryChoice;
 use crate::node::process::Process;
 use crate::run::atomic;
 
@@ -24,27 +24,29 @@ pub(super) fn is_done() -> bool {
 
 /// Creates each repository that neither node finds, and checks that both nodes see the same repository.
 pub(super) fn run(host: &Host) -> Result<()> {
-    let first = wanted(Which::First)?;
-    connect(host, Which::First, &first, &["init"])?;
-    if let Some(copy) = Restic::read("wanted", Which::Copy)? {
+    let first = wanted(RepositoryChoice::First)?;
+    connect(host, RepositoryChoice::First, &first, &["init"])?;
+    if let Some(copy) = Restic::read("wanted", RepositoryChoice::Copy)? {
         // Use the same chunker parameters. Otherwise a pair that later backs up into the copy would not deduplicate
         // against the existing data.
-        connect(host, Which::Copy, &copy.reading(&first), &["init", "--copy-chunker-params"]).context("backup.copy")?;
+        connect(host, RepositoryChoice::Copy, &copy.with_source(&first), &["init", "--copy-chunker-params"])
+            .context("backup.copy")?;
     }
-    let before = Restic::read("settings", Which::Copy).ok().flatten();
+    let before = Restic::read("settings", RepositoryChoice::Copy).ok().flatten();
     let place = |copy: Option<Restic>| Some(copy?.setting("RESTIC_REPOSITORY")?.to_owned());
-    if place(before) != place(Restic::read("wanted", Which::Copy)?) {
+    if place(before) != place(Restic::read("wanted", RepositoryChoice::Copy)?) {
         ["backup-copied", "backup-copy-failed"].into_iter().try_for_each(|name| note::write(name, ""))?;
     }
     Ok(atomic::write(Path::new(&format!("{ETC}/settings")), &fs::read(format!("{ETC}/wanted"))?, 0o600)?)
 }
 
-fn wanted(which: Which) -> Result<Restic> {
+fn wanted(which: RepositoryChoice) -> Result<Restic> {
     Restic::read("wanted", which)?.context("no such repository is set up; run hapair install")
 }
 
-fn connect(host: &Host, which: Which, restic: &Restic, init: &[&str]) -> Result<()> {
-    let question: &[&str] = if which == Which::Copy { &["repository_id", "copy"] } else { &["repository_id"] };
+fn connect(host: &Host, which: RepositoryChoice, restic: &Restic, init: &[&str]) -> Result<()> {
+    let question: &[&str] =
+        if which == RepositoryChoice::Copy { &["repository_id", "copy"] } else { &["repository_id"] };
     let ids = || {
         let own = repository_id(which)?;
         let peers = host.ask_peer(question);
@@ -66,7 +68,7 @@ fn connect(host: &Host, which: Which, restic: &Restic, init: &[&str]) -> Result<
 }
 
 /// Returns the id of a repository in `wanted`, or `none` if the repository does not exist yet.
-pub(super) fn repository_id(which: Which) -> Result<String> {
+pub(super) fn repository_id(which: RepositoryChoice) -> Result<String> {
     let restic = wanted(which)?;
     trust_server(&restic)?;
     let output = restic.process(Some("30"), &["--no-lock", "cat", "config"]).output();

@@ -9,11 +9,11 @@ use super::host::{self, DAY, Host};
 use super::restic::{self, Restic};
 use super::{busy, diagnose, note, prune};
 use crate::features::backup::catalog::Snapshot;
-use crate::features::backup::protocol::Which;
+use crate::features::backup::protocol::RepositoryChoice;
 
 /// Copies the backups, and records the outcome on both nodes.
 pub(super) fn run(host: &Host) -> Result<()> {
-    let (first, copy) = (Restic::open(Which::First)?, Restic::open(Which::Copy)?);
+    let (first, copy) = (Restic::open(RepositoryChoice::First)?, Restic::open(RepositoryChoice::Copy)?);
     let _alone = busy::exclusive("copy.lock")?;
     let _busy = busy::keep_from_pruning(host, busy::READ)?;
     let began = host::now();
@@ -28,7 +28,7 @@ pub(super) fn run(host: &Host) -> Result<()> {
 
 /// Identifies a snapshot across repositories, in which its ids differ.
 fn identity(snapshot: &Snapshot) -> ([&str; 3], bool, jiff::Timestamp) {
-    (snapshot.run(), snapshot.is_manifest(), snapshot.time)
+    (snapshot.backup_key(), snapshot.is_manifest(), snapshot.time)
 }
 
 /// Returns the ids of the `wanted` snapshots that are missing from `there`.
@@ -43,18 +43,23 @@ fn transfer(host: &Host, first: &Restic, copy: &Restic) -> Result<()> {
     let known: BTreeSet<_> = source.iter().map(identity).collect();
     let both: Vec<Snapshot> =
         source.iter().chain(there.iter().filter(|it| !known.contains(&identity(it)))).cloned().collect();
-    let expired: BTreeSet<_> =
-        prune::policy(host).apply(&both, &is_own, &Zoned::now()).manifests.into_iter().map(Snapshot::run).collect();
+    let expired: BTreeSet<_> = prune::policy(host)
+        .apply(&both, &is_own, &Zoned::now())
+        .manifests
+        .into_iter()
+        .map(Snapshot::backup_key)
+        .collect();
     let manifests: Vec<&Snapshot> =
-        source.iter().filter(|it| it.is_manifest() && is_own(it) && !expired.contains(&it.run())).collect();
-    let runs: BTreeSet<_> = manifests.iter().map(|it| it.run()).collect();
-    let volumes: Vec<&Snapshot> = source.iter().filter(|it| !it.is_manifest() && runs.contains(&it.run())).collect();
-    let copying = copy.reading(first);
+        source.iter().filter(|it| it.is_manifest() && is_own(it) && !expired.contains(&it.backup_key())).collect();
+    let runs: BTreeSet<_> = manifests.iter().map(|it| it.backup_key()).collect();
+    let volumes: Vec<&Snapshot> =
+        source.iter().filter(|it| !it.is_manifest() && runs.contains(&it.backup_key())).collect();
+    let copying = copy.with_source(first);
     // Copy the manifests last, because a backup counts as complete once it has its manifest.
     for wanted in [volumes, manifests] {
         let ids = lacking(&wanted, &there);
         if !ids.is_empty() {
-            copy.patiently(|| copying.run_for(&["copy"], &ids))?;
+            copy.retry_while_locked(|| copying.run_for(&["copy"], &ids))?;
             // Verify the result: restic only warns about a snapshot that it does not find.
             there = copy.snapshots()?;
             ensure!(lacking(&wanted, &there).is_empty(), "a backup was removed while it was copied; try again");
@@ -80,7 +85,7 @@ fn expire(host: &Host, copy: &Restic) -> Result<()> {
         return Ok(());
     }
     match prune::expire(copy, &prune::policy(host), prune::owner(host), false) {
-        Err(error) if restic::has_said(&error, diagnose::is_locked) => Ok(()),
+        Err(error) if restic::error_matches(&error, diagnose::is_locked) => Ok(()),
         result => result.and_then(|_| note::write(NOTE, &host::now().to_string())),
     }
 }

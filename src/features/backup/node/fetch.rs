@@ -19,7 +19,7 @@ use crate::features::backup::manifest::Transfer;
 const BLOCK: usize = 64 << 10;
 
 /// Sets the job's total number of bytes to read.
-pub(super) fn expect(job: &Job<'_>, transfers: &[Transfer]) {
+pub(super) fn set_total(job: &Job<'_>, transfers: &[Transfer]) {
     let bytes = |it: &Transfer| it.pieces.map_or(it.bytes, |pieces| pieces.saturating_mul(PIECE).min(it.bytes));
     job.total.store(transfers.iter().map(bytes).sum(), Ordering::Relaxed);
 }
@@ -29,7 +29,7 @@ pub(super) fn run(job: &Job<'_>, transfer: &Transfer, target: &str, used: &Piece
     let restic = Restic::open(transfer.which)?;
     // Test whether restic can take a lock, which keeps any pair's prune from moving the data. A full or read-only
     // repository can't be locked, but restoring from it must still work.
-    let locked = restic.patiently(|| restic::checked(restic.process(Some("60"), &["cat", "config"]).output()));
+    let locked = restic.retry_while_locked(|| restic::checked(restic.process(Some("60"), &["cat", "config"]).output()));
     // Without --quiet, newer restic releases print to standard output that they are waiting for a lock.
     let path = format!("/{}", transfer.name);
     let arguments: Vec<&str> = locked
@@ -52,11 +52,11 @@ pub(super) fn run(job: &Job<'_>, transfer: &Transfer, target: &str, used: &Piece
         old: vec![0; index(PIECE)],
         unsynced: 0,
     };
-    restic.patiently(|| {
+    restic.retry_while_locked(|| {
         let mut dump = restic.process(None, &arguments).start()?;
         let written = match transfer.pieces {
-            Some(count) => disk.take_pieces(&mut dump.output, count),
-            None => disk.take_image(&mut dump.output),
+            Some(count) => disk.restore_pieces(&mut dump.output, count),
+            None => disk.restore_image(&mut dump.output),
         };
         // If the stream has ended early, restic's error explains why, so report that error first.
         if written.is_ok() || dump.output.fill_buf()?.is_empty() {
@@ -86,7 +86,7 @@ struct Target<'a> {
 
 impl Target<'_> {
     /// Restores backup format 2: a tar archive of pieces, without the holes.
-    fn take_pieces(&mut self, stream: impl Read, count: u64) -> Result<()> {
+    fn restore_pieces(&mut self, stream: impl Read, count: u64) -> Result<()> {
         let (mut data, mut found) = (vec![0; index(PIECE)], 0);
         for entry in tar::Archive::new(stream).entries()? {
             let mut entry = entry?;
@@ -101,7 +101,7 @@ impl Target<'_> {
                 .filter(fits)
                 .context("the backup has a file that is no piece of its disk; use another backup")?;
             self.clear_until(piece)?;
-            self.take(&mut entry, &mut data)?;
+            self.restore_next_piece(&mut entry, &mut data)?;
             found += 1;
         }
         ensure!(
@@ -112,16 +112,16 @@ impl Target<'_> {
     }
 
     /// Restores backup format 1: an image of the whole disk.
-    fn take_image(&mut self, mut stream: impl Read) -> Result<()> {
+    fn restore_image(&mut self, mut stream: impl Read) -> Result<()> {
         let mut data = vec![0; index(PIECE)];
         while self.next * PIECE < self.bytes {
-            self.take(&mut stream, &mut data)?;
+            self.restore_next_piece(&mut stream, &mut data)?;
         }
         ensure!(stream.read(&mut [0])? == 0, "the backup has a larger disk than its manifest says; use another backup");
         Ok(())
     }
 
-    fn take(&mut self, stream: &mut impl Read, buffer: &mut [u8]) -> Result<()> {
+    fn restore_next_piece(&mut self, stream: &mut impl Read, buffer: &mut [u8]) -> Result<()> {
         let data = &mut buffer[..index(pieces::length(self.bytes, self.next))];
         stream
             .read_exact(data)

@@ -35,7 +35,7 @@ pub(super) struct Request {
     volumes: Vec<String>,
 }
 
-fn say(line: &str) -> std::io::Result<()> {
+fn reply_line(line: &str) -> std::io::Result<()> {
     writeln!(std::io::stdout(), "{line}")
 }
 
@@ -65,10 +65,10 @@ pub(super) fn run(request: &Request) -> Result<()> {
             .into());
     }
     match serve(request) {
-        Ok(()) => Ok(say("done")?),
+        Ok(()) => Ok(reply_line("done")?),
         Err(error) => {
             let word = if error.is::<WrongUsage>() { "missing" } else { "failed" };
-            say(&format!("{word} {}", host::one_line(&format!("{error:#}"))))?;
+            reply_line(&format!("{word} {}", host::one_line(&format!("{error:#}"))))?;
             Err(error)
         }
     }
@@ -121,17 +121,17 @@ fn answer(mut fish: Guestfish, request: &Request) -> Result<()> {
         WrongUsage(format!("{} {what}; leave out the end of that path to see what there is", request.path))
     };
     let real = fish.ask("-realpath", &[&path])?.pop().ok_or_else(|| missing("is not in this backup"))?;
-    ensure!(fish.holds("exists", &[&real])?, missing("is not in this backup"));
+    ensure!(fish.is_true("exists", &[&real])?, missing("is not in this backup"));
     if !request.fetch {
         return Ok(fish
             .ask("ll", &[&real])?
             .iter()
             .filter(|line| !line.is_empty())
-            .try_for_each(|line| say(&format!("line {}", line.replace(" /sysroot/", " /"))))?);
+            .try_for_each(|line| reply_line(&format!("line {}", line.replace(" /sysroot/", " /"))))?);
     }
-    let is_folder = fish.holds("is-dir", &[&real])?;
-    ensure!(is_folder || fish.holds("is-file", &[&real])?, missing("is neither a file nor a folder"));
-    say(if is_folder { "folder" } else { "file" })?;
+    let is_folder = fish.is_true("is-dir", &[&real])?;
+    ensure!(is_folder || fish.is_true("is-file", &[&real])?, missing("is neither a file nor a folder"));
+    reply_line(if is_folder { "folder" } else { "file" })?;
     send(fish.stream(if is_folder { "tar-out" } else { "download" }, &real)?)?;
     fish.finish()
 }
@@ -141,7 +141,9 @@ fn send(mut stream: impl Read) -> Result<()> {
     loop {
         match stream.read(&mut buffer)? {
             0 => return Ok(()),
-            count => say(&format!("data {}", base64::engine::general_purpose::STANDARD.encode(&buffer[..count])))?,
+            count => {
+                reply_line(&format!("data {}", base64::engine::general_purpose::STANDARD.encode(&buffer[..count])))?
+            }
         }
     }
 }

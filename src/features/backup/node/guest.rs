@@ -38,7 +38,7 @@ fn virsh(command: &str, domain: &str) -> Result<String> {
 }
 
 /// Runs a command on a domain, using the command's libvirt or xl name according to the hypervisor.
-pub(super) fn order(host: &Host, [libvirt, xl]: [&str; 2], domain: &str) -> Result<()> {
+pub(super) fn run_domain_command(host: &Host, [libvirt, xl]: [&str; 2], domain: &str) -> Result<()> {
     if host.pair.hypervisor == "xen" { host::run(&["xl", xl, domain]) } else { virsh(libvirt, domain) }.map(drop)
 }
 
@@ -82,7 +82,7 @@ pub(super) fn hold(host: &Host, vm: &Vm) -> Result<String> {
     if pauses {
         // Record the pause, so that `hapair status` does not report it as a fault.
         fs::write(format!("/run/hapair/backup-paused-{name}"), format!("{}\n", host::now()))?;
-        order(host, ["suspend", "pause"], name)?;
+        run_domain_command(host, ["suspend", "pause"], name)?;
     }
     if !Path::new(&mark(name)).exists() {
         wake(host, name, &how)?;
@@ -109,7 +109,7 @@ pub(super) fn wake(host: &Host, vm: &str, how: &str) -> Result<()> {
         return Ok(());
     }
     if how.ends_with("pause") && (host.pair.hypervisor == "xen" || virsh("domstate", vm)? == "paused") {
-        order(host, ["resume", "unpause"], vm)?;
+        run_domain_command(host, ["resume", "unpause"], vm)?;
     }
     if how.starts_with("freeze") {
         virsh("domfsthaw", vm)?;

@@ -70,7 +70,7 @@ impl Guestfish {
         bail!("guestfish has ended too early; try again")
     }
 
-    pub(crate) fn holds(&mut self, command: &str, arguments: &[&str]) -> Result<bool> {
+    pub(crate) fn is_true(&mut self, command: &str, arguments: &[&str]) -> Result<bool> {
         Ok(self.ask(command, arguments)? == ["true"])
     }
 

@@ -78,7 +78,7 @@ impl<'a> Job<'a> {
         host::remove(&self.file(""))?;
         fs::create_dir_all(self.file(""))?;
         fs::write(self.file("input"), input)?;
-        if let Ok(who) = std::env::var(crate::features::backup::protocol::WHO) {
+        if let Ok(who) = std::env::var(crate::features::backup::protocol::RUN_VARIABLE) {
             fs::write(self.file("who"), format!("{who}\n"))?;
         }
         note::write(&format!("job-{}", self.vm), &format!("{token} {kind}"))?;
@@ -186,7 +186,7 @@ impl<'a> Job<'a> {
     }
 
     /// Records volumes or files for removal after the job. Call this before creating them.
-    pub(crate) fn temporary(&self, paths: &[String]) -> Result<()> {
+    pub(crate) fn record_temporary(&self, paths: &[String]) -> Result<()> {
         Ok(append(&self.scratch(), &paths.join("\n"))?.sync_all()?)
     }
 

@@ -10,7 +10,7 @@ use super::restic::{self, Restic};
 use super::retention::{Expired, Policy};
 use super::{busy, diagnose, note};
 use crate::features::backup::catalog::Snapshot;
-use crate::features::backup::protocol::Which;
+use crate::features::backup::protocol::RepositoryChoice;
 
 /// The ids of the backups that unfinished restores on this node need.
 pub(super) fn restoring() -> Vec<String> {
@@ -32,20 +32,20 @@ pub(super) fn owner(host: &Host) -> impl Fn(&Snapshot) -> bool {
 }
 
 /// Prunes the pair's first repository, and records the outcome on both nodes.
-pub(super) fn own(host: &Host) -> Result<()> {
+pub(super) fn prune_own(host: &Host) -> Result<()> {
     ensure!(
         !host.pair.append_only,
         "the nodes only append to this repository; run `hapair backup prune` on its server"
     );
     let _alone = busy::exclude_jobs(host)?;
-    let result = expire(&Restic::open(Which::First)?, &policy(host), owner(host), false);
+    let result = expire(&Restic::open(RepositoryChoice::First)?, &policy(host), owner(host), false);
     match &result {
         Ok(_) => {
             note::write_on_both(host, "backup-prune-failed", "")?;
             note::write_on_both(host, "backup-pruned", &host::now().to_string())?;
         }
         // Another pair is using the repository, which is not a failure.
-        Err(error) if restic::has_said(error, diagnose::is_locked) => {}
+        Err(error) if restic::error_matches(error, diagnose::is_locked) => {}
         Err(error) => note::write("backup-prune-failed", &format!("{error:#}"))?,
     }
     result.map(drop)
@@ -67,7 +67,7 @@ pub fn expire(
         forget(restic, &volumes)?;
         match restic.run(&["--quiet", "prune"]) {
             // Repacking needs space before it frees any, so retry without repacking.
-            Err(error) if restic::has_said(&error, diagnose::is_full) => {
+            Err(error) if restic::error_matches(&error, diagnose::is_full) => {
                 restic.run(&["--quiet", "prune", "--max-repack-size", "0"])?
             }
             result => result?,
@@ -102,12 +102,13 @@ pub(super) fn adopt(host: &Host, words: &[String]) -> Result<String> {
         policy(host).needed.is_empty(),
         "a restore has not finished, and its backup must keep its id; see hapair status"
     );
-    let (restic, is_own, cluster) = (Restic::open(Which::First)?, owner(host), &host.pair.cluster);
+    let (restic, is_own, cluster) = (Restic::open(RepositoryChoice::First)?, owner(host), &host.pair.cluster);
     let all = restic.snapshots()?;
-    let whole: BTreeSet<_> = all.iter().filter(|it| it.is_manifest()).map(Snapshot::run).collect();
+    let whole: BTreeSet<_> = all.iter().filter(|it| it.is_manifest()).map(Snapshot::backup_key).collect();
     let others = || {
-        all.iter()
-            .filter(|it| it.cluster == *cluster && !is_own(it) && (it.is_manifest() || !whole.contains(&it.run())))
+        all.iter().filter(|it| {
+            it.cluster == *cluster && !is_own(it) && (it.is_manifest() || !whole.contains(&it.backup_key()))
+        })
     };
     let names = |word: &str, it: &Snapshot| {
         let install = it.tag("install").unwrap_or("unknown");

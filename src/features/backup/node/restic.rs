@@ -11,7 +11,7 @@ use super::host::{self, ETC};
 use super::note;
 use crate::features::backup::catalog::{LIST, Snapshot};
 use crate::features::backup::config::COPY;
-use crate::features::backup::protocol::Which;
+use crate::features::backup::protocol::RepositoryChoice;
 use crate::node::Output;
 use crate::node::process::Process;
 
@@ -40,7 +40,7 @@ impl std::fmt::Display for Failed {
 impl std::error::Error for Failed {}
 
 /// Whether `error` comes from restic and its message passes `test`.
-pub(super) fn has_said(error: &anyhow::Error, test: impl Fn(&str) -> bool) -> bool {
+pub(super) fn error_matches(error: &anyhow::Error, test: impl Fn(&str) -> bool) -> bool {
     error.downcast_ref::<Failed>().is_some_and(|failed| test(&failed.0.errors()))
 }
 
@@ -58,13 +58,13 @@ impl Restic {
     }
 
     /// Opens one of the pair's repositories.
-    pub(super) fn open(which: Which) -> Result<Self> {
+    pub(super) fn open(which: RepositoryChoice) -> Result<Self> {
         Self::read("settings", which)?.context("there is no backup.copy; add it to the answers, and run hapair install")
     }
 
     /// Reads a repository's settings from a file in `/etc/hapair/backup`. Returns `None` if the file has no such
     /// repository.
-    pub(super) fn read(file: &str, which: Which) -> Result<Option<Self>> {
+    pub(super) fn read(file: &str, which: RepositoryChoice) -> Result<Option<Self>> {
         let text = std::fs::read_to_string(format!("{ETC}/{file}"))
             .map_err(|why| anyhow!("{ETC}/{file}: {why}; run hapair install"))?;
         // `unlock` treats a lock as stale if it carries this host's name and its process does not exist here. Another
@@ -80,7 +80,7 @@ impl Restic {
     }
 
     /// Returns these settings plus `source` as the repository to read from, for commands that use two repositories.
-    pub(super) fn reading(&self, source: &Self) -> Self {
+    pub(super) fn with_source(&self, source: &Self) -> Self {
         let mut variables = source.variables.clone();
         for name in ["REPOSITORY", "PASSWORD"] {
             variables.insert(
@@ -111,7 +111,7 @@ impl Restic {
     }
 
     /// Replaces this process with restic. The environment variable `PATIENCE` sets a timeout.
-    pub(super) fn take_over(&self, arguments: &[String]) -> Result<()> {
+    pub(super) fn exec(&self, arguments: &[String]) -> Result<()> {
         let patience = std::env::var("PATIENCE").ok().filter(|seconds| !seconds.is_empty());
         Err(self
             .process(patience.as_deref(), &arguments.iter().map(String::as_str).collect::<Vec<_>>())
@@ -130,10 +130,12 @@ impl Restic {
     }
 
     /// Retries `attempt` for as long as somebody else has locked the repository exclusively.
-    pub(super) fn patiently<T>(&self, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
+    pub(super) fn retry_while_locked<T>(&self, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
         loop {
             match attempt() {
-                Err(error) if has_said(&error, diagnose::is_locked) => host::log("waiting: the repository is locked"),
+                Err(error) if error_matches(&error, diagnose::is_locked) => {
+                    host::log("waiting: the repository is locked")
+                }
                 result => return result,
             }
             // Remove stale locks, since the lock's holder may have died.
@@ -165,10 +167,10 @@ impl Restic {
     }
 }
 
-fn variables(settings: &str, which: Which) -> Option<BTreeMap<String, String>> {
+fn variables(settings: &str, which: RepositoryChoice) -> Option<BTreeMap<String, String>> {
     let own = |line: &'_ str| {
         let (name, value) = line.split_once('=')?;
-        let name = if which == Which::Copy {
+        let name = if which == RepositoryChoice::Copy {
             name.strip_prefix(COPY)?
         } else {
             Some(name).filter(|name| !name.starts_with(COPY))?
@@ -196,10 +198,10 @@ mod tests {
     fn each_repository_gets_its_own_lines_and_its_login_stays_text() {
         let first = "RESTIC_REPOSITORY=/mnt\nRESTIC_PASSWORD=a=b\n";
         let both = format!("{first}COPY_RESTIC_REPOSITORY=rest:https://vault/pair/\nCOPY_REST_LOGIN=me@x:p/w:ü\n");
-        assert_eq!(variables(&both, Which::First), variables(first, Which::First));
-        assert_eq!(variables(first, Which::First).unwrap()["RESTIC_PASSWORD"], "a=b");
-        let copy: Vec<_> = variables(&both, Which::Copy).unwrap().into_values().collect();
+        assert_eq!(variables(&both, RepositoryChoice::First), variables(first, RepositoryChoice::First));
+        assert_eq!(variables(first, RepositoryChoice::First).unwrap()["RESTIC_PASSWORD"], "a=b");
+        let copy: Vec<_> = variables(&both, RepositoryChoice::Copy).unwrap().into_values().collect();
         assert_eq!(copy, ["rest:https://me%40x:p%2Fw%3A%C3%BC@vault/pair/"]);
-        assert_eq!(variables(first, Which::Copy), None);
+        assert_eq!(variables(first, RepositoryChoice::Copy), None);
     }
 }

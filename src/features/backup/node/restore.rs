@@ -15,7 +15,7 @@ use crate::plan::variables::mirror;
 
 pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     let (vm, transfers) = (job.vm, Transfer::parse(arguments)?);
-    fetch::expect(job, &transfers);
+    fetch::set_total(job, &transfers);
     let _busy = busy::keep_from_pruning(job.host, busy::READ)?;
     job.check_space()?;
     ensure!(!guest::runs_here(job.host, vm), "{vm} is running; stop it: hapair vm stop {vm}");
@@ -61,7 +61,7 @@ fn allocated(vm: &str, number: &str, bytes: u64) -> Option<PieceSet> {
 fn write_beside(job: &Job<'_>, transfer: &Transfer) -> Result<()> {
     let (target, new) = (Path::new(&transfer.target), format!("{}.restored", transfer.target));
     let is_disk = target.extension().is_some_and(|ending| ending == "img");
-    job.temporary(std::slice::from_ref(&new))?;
+    job.record_temporary(std::slice::from_ref(&new))?;
     // A disk never shrinks.
     let bytes = transfer.bytes.max(target.metadata().ok().filter(|_| is_disk).map_or(0, |old| old.len()));
     let create =

@@ -39,20 +39,20 @@ fn series(snapshot: &Snapshot) -> [&str; 4] {
 impl Policy {
     /// Evaluates the snapshots for which `is_own` holds, and returns the expired ones.
     pub fn apply<'a>(&self, all: &'a [Snapshot], is_own: impl Fn(&Snapshot) -> bool, now: &Zoned) -> Expired<'a> {
-        let age = |snapshot: &Snapshot| now.timestamp().as_second() - snapshot.taken().as_second();
+        let age = |snapshot: &Snapshot| now.timestamp().as_second() - snapshot.captured_at().as_second();
         let (manifests, volumes): (Vec<_>, Vec<_>) = all.iter().partition(|it| it.is_manifest());
-        let has_volumes: BTreeSet<_> = volumes.iter().map(|it| it.run()).collect();
+        let has_volumes: BTreeSet<_> = volumes.iter().map(|it| it.backup_key()).collect();
         let mut of_series = BTreeMap::<_, Vec<&Snapshot>>::new();
         // Ignore backups dated in the future, which would push out all real backups.
-        for manifest in manifests.iter().filter(|it| is_own(it) && !is_future(it.taken(), now.timestamp())) {
+        for manifest in manifests.iter().filter(|it| is_own(it) && !is_future(it.captured_at(), now.timestamp())) {
             of_series.entry(series(manifest)).or_default().push(manifest);
         }
         let mut expired = Expired::default();
         for backups in of_series.values_mut() {
-            backups.sort_by_key(|it| std::cmp::Reverse((it.taken(), it.time)));
+            backups.sort_by_key(|it| std::cmp::Reverse((it.captured_at(), it.time)));
             let (mut left, mut last_periods) = (self.keep, [None; 4]);
             for (number, backup) in (0..).zip(backups.iter()) {
-                let date = backup.taken().to_zoned(now.time_zone().clone()).date();
+                let date = backup.captured_at().to_zoned(now.time_zone().clone()).date();
                 let (year, week) = (date.year(), date.iso_week_date());
                 let periods = [
                     (0, number),
@@ -63,7 +63,7 @@ impl Policy {
                 let mut stays = age(backup) < i64::from(self.within_days) * DAY
                     || self.needed.iter().any(|id| backup.id.starts_with(id));
                 // A backup without volumes can't be restored, so it does not count towards any rule.
-                for rule in (0..4).filter(|_| has_volumes.contains(&backup.run())) {
+                for rule in (0..4).filter(|_| has_volumes.contains(&backup.backup_key())) {
                     if left[rule] > 0 && last_periods[rule].replace(periods[rule]) != Some(periods[rule]) {
                         left[rule] -= 1;
                         stays = true;
@@ -73,17 +73,18 @@ impl Policy {
             }
         }
         let removed: BTreeSet<&str> = expired.manifests.iter().map(|it| it.id.as_str()).collect();
-        let gone: BTreeSet<_> = expired.manifests.iter().map(|it| it.run()).collect();
+        let gone: BTreeSet<_> = expired.manifests.iter().map(|it| it.backup_key()).collect();
         let stays: BTreeSet<_> =
-            manifests.iter().filter(|it| !removed.contains(it.id.as_str())).map(|it| it.run()).collect();
+            manifests.iter().filter(|it| !removed.contains(it.id.as_str())).map(|it| it.backup_key()).collect();
         // Volumes without a manifest may belong to a long backup that is about to finish, unless a later backup exists.
         let is_rubbish = |volume: &Snapshot| {
-            let is_replaced = of_series.get(&series(volume)).is_some_and(|backups| backups[0].taken() > volume.time);
+            let is_replaced =
+                of_series.get(&series(volume)).is_some_and(|backups| backups[0].captured_at() > volume.time);
             is_own(volume) && age(volume) > if is_replaced { 2 * DAY } else { 30 * DAY }
         };
         expired.volumes = volumes
             .into_iter()
-            .filter(|it| !stays.contains(&it.run()) && (gone.contains(&it.run()) || is_rubbish(it)))
+            .filter(|it| !stays.contains(&it.backup_key()) && (gone.contains(&it.backup_key()) || is_rubbish(it)))
             .collect();
         expired
     }

@@ -13,20 +13,20 @@ use anyhow::{Context as _, Result, bail, ensure};
 use serde::Deserialize;
 
 use self::folders::{Disk, Folders};
-use super::base::{self, Base, Kept};
+use super::base::{self, Base, BaseSnapshot};
 use super::busy;
 use super::host::{self, DAY};
 use super::job::Job;
 use super::note;
 use super::pieces::{Dates, PieceSet};
 use super::restic::{self, Failed, Restic};
-use super::snapshot::{self, Taken};
+use super::snapshot::{self, VolumeSnapshot};
 use super::thin::{self, Thin};
 use super::view::{self, View};
 use super::vm::{self, Vm};
 use crate::features::backup::catalog::{MANIFEST, VOLUME};
 use crate::features::backup::manifest::{Manifest, Volume};
-use crate::features::backup::protocol::Which;
+use crate::features::backup::protocol::RepositoryChoice;
 use crate::node::Transport as _;
 use crate::node::local::Local;
 use crate::pair::vm_id;
@@ -37,7 +37,7 @@ const TRUSTED_FOR: i64 = 30 * DAY;
 
 /// A snapshot with the dates of its pieces.
 struct Source {
-    taken: Taken,
+    taken: VolumeSnapshot,
     dates: Dates,
     /// The snapshot's thin volume and its allocated sectors, if the next backup can be compared with it.
     thin: Option<(Thin, u64)>,
@@ -45,7 +45,7 @@ struct Source {
 
 /// Backs up a VM. The job's result is the backup's id and the guest's state during the snapshot.
 pub(super) fn run(job: &Job<'_>) -> Result<()> {
-    let (vm, restic) = (Vm::read(job.vm)?, Restic::open(Which::First)?);
+    let (vm, restic) = (Vm::read(job.vm)?, Restic::open(RepositoryChoice::First)?);
     let is_half_written = ["restore", "rollback"]
         .iter()
         .any(|work| note::read(&format!("{work}-{}", job.vm)).split(' ').any(|word| word == "begun"));
@@ -109,10 +109,10 @@ pub(super) fn run(job: &Job<'_>) -> Result<()> {
     )?;
 
     let kept = |Source { taken, dates, thin }: Source| {
-        thin.map(|(Thin { name, uuid, .. }, sectors)| (taken.number, Kept { name, uuid, sectors, dates }))
+        thin.map(|(Thin { name, uuid, .. }, sectors)| (taken.number, BaseSnapshot { name, uuid, sectors, dates }))
     };
     let volumes = sources.into_iter().filter_map(kept).collect();
-    Base { parent: snapshot, date, read_whole: base.map_or(began, |base| base.read_whole), volumes }.keep(job.vm)?;
+    Base { parent: snapshot, date, read_whole: base.map_or(began, |base| base.read_whole), volumes }.save(job.vm)?;
     note_success(job.vm, began)?;
     job.add_to_record(&format!("read {}", job.done.load(Ordering::Relaxed)))?;
     job.succeed(&format!("{id:.8} {guest}"))?;
@@ -122,13 +122,13 @@ pub(super) fn run(job: &Job<'_>) -> Result<()> {
 
 /// Determines the dates of a snapshot's pieces. In case of doubt, every piece counts as changed. If the pool can't be
 /// queried at all, every piece also counts as allocated.
-fn source(taken: Taken, pool: &[Thin], base: Option<&Base>, date: u32) -> Result<Source> {
+fn source(taken: VolumeSnapshot, pool: &[Thin], base: Option<&Base>, date: u32) -> Result<Source> {
     let Some(own) = pool.iter().find(|volume| thin::path(&volume.name) == taken.path) else {
         let dates = Dates::new(&PieceSet::of_file(&File::open(&taken.path)?, taken.bytes), None, date);
         return Ok(Source { taken, dates, thin: None });
     };
     let doubt = |error: &anyhow::Error| host::log(&format!("more of volume {} is read: {error:#}", taken.number));
-    let changes = |kept: &Kept| {
+    let changes = |kept: &BaseSnapshot| {
         let earlier =
             pool.iter().find(|volume| volume.uuid == kept.uuid).context("the snapshot of the last backup is gone")?;
         let found = thin::compare(earlier, own, taken.bytes)?;
@@ -160,7 +160,7 @@ fn source(taken: Taken, pool: &[Thin], base: Option<&Base>, date: u32) -> Result
 fn is_about_parent(error: &anyhow::Error) -> bool {
     let words = ["no matching ID", "invalid id", "parent snapshot", "failed to load snapshot"];
     error.downcast_ref::<Failed>().is_some_and(|failed| failed.0.code == 3)
-        || restic::has_said(error, |said| words.iter().any(|it| said.contains(it)))
+        || restic::error_matches(error, |said| words.iter().any(|it| said.contains(it)))
 }
 
 fn store_volumes(
@@ -186,7 +186,7 @@ fn store_volumes(
     let parent = base.map_or_else(|| "--force".to_owned(), |base| format!("--parent={:.16}", base.parent));
     let arguments: Vec<&str> =
         ["--ignore-inode", &parent, "--tag", tags].into_iter().chain(names.iter().map(String::as_str)).collect();
-    let summary = restic.patiently(|| store(job, restic, &folder, &arguments, Some(&view)))?;
+    let summary = restic.retry_while_locked(|| store(job, restic, &folder, &arguments, Some(&view)))?;
     let expected = (
         sources.iter().map(|it| it.dates.pieces().count() as u64).sum(),
         sources.iter().map(|it| it.dates.bytes_since(1)).sum(),
@@ -203,7 +203,7 @@ fn store_manifest(job: &Job<'_>, restic: &Restic, replica: &Replica, manifest: &
     files.iter().try_for_each(|(name, text)| fs::write(folder.join(name), text))?;
     let arguments: Vec<&str> =
         ["--force", "--tag", tags].into_iter().chain(files.iter().map(|(name, _)| name.as_str())).collect();
-    let summary = restic.patiently(|| store(job, restic, &folder, &arguments, None))?;
+    let summary = restic.retry_while_locked(|| store(job, restic, &folder, &arguments, None))?;
     summary.checked((files.len() as u64, files.iter().map(|(_, text)| text.len() as u64).sum()))
 }
 

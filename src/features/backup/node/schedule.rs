@@ -15,7 +15,7 @@ use super::vm::{self, Vm};
 use super::{Kind, check, note, prune, reader};
 use crate::answers::Schedule;
 use crate::features::backup::catalog::Snapshot;
-use crate::features::backup::protocol::Which;
+use crate::features::backup::protocol::RepositoryChoice;
 
 const PRUNED: &str = "backup-pruned";
 
@@ -23,7 +23,7 @@ const PRUNED: &str = "backup-pruned";
 const DAILY: i64 = DAY - 1800;
 
 pub(super) fn run(host: &Host) {
-    let steps: [fn(&Host) -> Result<()>; 5] = [tidy, back_up, prune_daily, take_stock, start_long_work];
+    let steps: [fn(&Host) -> Result<()>; 5] = [tidy, back_up, prune_daily, count_backups, start_long_work];
     for error in steps.into_iter().filter_map(|step| step(host).err()) {
         host::log(&format!("{error:#}"));
     }
@@ -45,7 +45,7 @@ fn tidy(host: &Host) -> Result<()> {
             .filter(|vm| !vms.contains(vm))
             .try_for_each(|vm| note::write(&format!("{start}{vm}"), ""))?;
     }
-    base::vms().iter().filter(|vm| !vms.contains(vm)).try_for_each(|vm| base::give_up(vm))?;
+    base::vms().iter().filter(|vm| !vms.contains(vm)).try_for_each(|vm| base::discard(vm))?;
     if host.pair.mount.is_none() { base::sweep() } else { Ok(()) }
 }
 
@@ -124,7 +124,7 @@ fn is_prune_overdue(host: &Host) -> bool {
 fn wait_for_prune(host: &Host) {
     let began = Instant::now();
     while unpruned_for() > 2 * DAY && began.elapsed() < Duration::from_secs(6 * 3600) {
-        match prune::own(host) {
+        match prune::prune_own(host) {
             // The nodes retry at different intervals. Otherwise each would always see the other's lock.
             Err(error) if error.downcast_ref::<Busy>().is_some_and(|busy| busy.0 != busy::READ) => {
                 std::thread::sleep(Duration::from_secs(if host.is_first { 20 } else { 33 }));
@@ -136,22 +136,22 @@ fn wait_for_prune(host: &Host) {
 }
 
 fn prune_daily(host: &Host) -> Result<()> {
-    if is_older(PRUNED, DAILY) && may_prune(host) { prune::own(host) } else { Ok(()) }
+    if is_older(PRUNED, DAILY) && may_prune(host) { prune::prune_own(host) } else { Ok(()) }
 }
 
 /// Counts each VM's backups for `hapair status`, and discards the bases whose backup has expired.
-fn take_stock(host: &Host) -> Result<()> {
+fn count_backups(host: &Host) -> Result<()> {
     const NOTE: &str = "backup-counted";
     if !is_older(NOTE, DAILY) && note::time(NOTE) > note::time(PRUNED) {
         return Ok(());
     }
     // Read the bases before listing the snapshots, because a newer base would be missing from that list.
     let bases: Vec<(String, Option<Base>)> = base::vms().into_iter().map(|vm| (vm.clone(), Base::read(&vm))).collect();
-    let (now, all, is_own) = (host::now(), Restic::open(Which::First)?.snapshots()?, prune::owner(host));
+    let (now, all, is_own) = (host::now(), Restic::open(RepositoryChoice::First)?.snapshots()?, prune::owner(host));
     for vm in vm::names() {
         let id = vm::id(&vm);
         let is_its = |it: &&Snapshot| it.is_manifest() && is_own(it) && it.tag("vm") == Some(&vm) && it.vm_id() == id;
-        let times: Vec<i64> = all.iter().filter(is_its).map(|it| it.taken().as_second()).collect();
+        let times: Vec<i64> = all.iter().filter(is_its).map(|it| it.captured_at().as_second()).collect();
         note::write(
             &format!("backup-kept-{vm}"),
             &format!("{now} {} {}", times.len(), times.iter().min().unwrap_or(&0)),
@@ -163,7 +163,7 @@ fn take_stock(host: &Host) -> Result<()> {
         if !listed.as_ref().is_some_and(|id| all.iter().any(|it| it.id.starts_with(id)))
             && parent(Base::read(&vm)) == listed
         {
-            base::give_up(&vm)?;
+            base::discard(&vm)?;
         }
     }
     note::write(NOTE, &now.to_string())
@@ -181,7 +181,7 @@ fn start_long_work(host: &Host) -> Result<()> {
     };
     let vms = vm::names();
     let latest = vms.iter().filter_map(|vm| host::modified(&note::path(&format!("backup-done-{vm}")))).max();
-    if Restic::read("settings", Which::Copy)?.is_some()
+    if Restic::read("settings", RepositoryChoice::Copy)?.is_some()
         && (latest >= note::time("backup-copied") || is_older("backup-copied", DAILY))
     {
         start(&["copy"])?;

@@ -14,7 +14,7 @@ use crate::plan::variables::UEFI_VOLUME;
 
 /// The snapshot of one volume.
 #[derive(Debug)]
-pub(super) struct Taken {
+pub(super) struct VolumeSnapshot {
     pub(super) number: u32,
     pub(super) path: String,
     /// The volume's size, without DRBD's metadata.
@@ -22,7 +22,7 @@ pub(super) struct Taken {
 }
 
 /// Takes the snapshots. Also returns the guest's state at that moment: `frozen`, `running` or `off`.
-pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<Taken>, &'static str)> {
+pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<VolumeSnapshot>, &'static str)> {
     let (host, name) = (job.host, job.vm);
     let side =
         reader::side(host, vm).with_context(|| format!("{name} has moved, or its mirror has changed; try again"))?;
@@ -35,7 +35,7 @@ pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<Taken>, &'s
     };
     // Record the previous backup's snapshots as temporary too: they stay only as long as the base refers to them.
     let earlier = base::snapshots(name).into_iter().map(|name| thin::path(&name));
-    job.temporary(&vm.volumes.iter().map(path).chain(earlier).collect::<Vec<_>>())?;
+    job.record_temporary(&vm.volumes.iter().map(path).chain(earlier).collect::<Vec<_>>())?;
 
     let began = host::now();
     fs::write(job.file("holder"), if side == Side::Peer { "peer" } else { "here" })?;
@@ -56,7 +56,7 @@ pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<Taken>, &'s
             Some(minor) => Some(of_mirror(volume, minor, &path)?),
             None => of_file(volume, &path, !Path::new(&path).starts_with(job.file("")))?,
         };
-        taken.extend(bytes.map(|bytes| Taken { number: volume.number, path, bytes }));
+        taken.extend(bytes.map(|bytes| VolumeSnapshot { number: volume.number, path, bytes }));
     }
     let here = host::name();
     ensure!(

@@ -50,12 +50,12 @@ pub(super) fn run(mirror: &Mirror, extent: Extent, connect: &dyn Fn() -> Result<
         ranges.extend(wanted.into_iter().map(|range| (minor, range.start..range.end.min(whole.end))));
     }
     let sides = &mut connect()?;
-    sides.tell(&Request::Select(mirror.resource.clone()))?;
+    sides.run_on_both(&Request::Select(mirror.resource.clone()))?;
     let (mut pending, mut next_record) = (Vec::new(), Instant::now());
     let scanned = scan(sides, &ranges, extent != Extent::Marked, |sides, blocks| {
         pending.extend(blocks);
         if pending.len() > MOST_BLOCKS || !pending.is_empty() && Instant::now() >= next_record {
-            if keep(sides, mirror, std::mem::take(&mut pending), |_| ())?.is_partial {
+            if record_blocks(sides, mirror, std::mem::take(&mut pending), |_| ())?.is_partial {
                 return Ok(ControlFlow::Break(()));
             }
             next_record = Instant::now() + RECORD_INTERVAL;
@@ -65,7 +65,7 @@ pub(super) fn run(mirror: &Mirror, extent: Extent, connect: &dyn Fn() -> Result<
     if scanned.is_err() && pending.is_empty() {
         return scanned;
     }
-    let state = keep(sides, mirror, pending, |state| {
+    let state = record_blocks(sides, mirror, pending, |state| {
         if scanned.is_ok() {
             state.marked_kib = marked_kib;
             state.compared = if extent == Extent::Marked { state.compared } else { Some(Timestamp::now()) };
@@ -76,7 +76,7 @@ pub(super) fn run(mirror: &Mirror, extent: Extent, connect: &dyn Fn() -> Result<
 }
 
 /// Records differing blocks. If there are too many to record, both copies of a VM's disks are preserved as snapshots.
-fn keep(
+fn record_blocks(
     sides: &mut Sides,
     mirror: &Mirror,
     blocks: Vec<Block>,
@@ -91,7 +91,7 @@ fn keep(
         for at in At::BOTH.into_iter().filter(|_| record.state.is_partial && !was_partial && mirror.vm().is_some()) {
             let label = format!("differs-{}-{}", record.state.revision, at.index() + 1);
             // A snapshot may fail on a failing disk, and the finding must be recorded anyway.
-            if let Err(why) = sides.tell_one(at, &Request::Snapshot(label)) {
+            if let Err(why) = sides.run_on(at, &Request::Snapshot(label)) {
                 log(&format!("no snapshot of {}: {why:#}", mirror.resource));
             }
         }
@@ -141,7 +141,7 @@ fn differ([first, second]: &Versions) -> bool {
 }
 
 fn side_by_side(sides: &mut Sides, request: &Request) -> Result<Vec<Versions>> {
-    let [first, second] = sides.ask::<Vec<Option<String>>>(request)?;
+    let [first, second] = sides.query_both::<Vec<Option<String>>>(request)?;
     Ok(first.into_iter().zip(second).map(Versions::from).collect())
 }
 
@@ -158,8 +158,8 @@ fn confirm(sides: &mut Sides, minor: u32, chunk: &Range<u64>) -> Result<Vec<Bloc
     let mut suspects: Vec<_> = offsets.into_iter().zip(versions).filter(|(_, versions)| differ(versions)).collect();
     let began = Instant::now();
     while !suspects.is_empty() {
-        let generation = sides.ask::<String>(&Request::Generation(minor))?;
-        let have_arrived = comes_to_rest(sides, minor)? || began.elapsed() > LONGEST_WRITE;
+        let generation = sides.query_both::<String>(&Request::Generation(minor))?;
+        let have_arrived = becomes_idle(sides, minor)? || began.elapsed() > LONGEST_WRITE;
         let mut again = read(sides, minor, suspects.iter().map(|(offset, _)| *offset))?.into_iter();
         suspects.retain(|(_, versions)| again.next().as_ref() == Some(versions));
         if have_arrived {
@@ -171,9 +171,9 @@ fn confirm(sides: &mut Sides, minor: u32, chunk: &Range<u64>) -> Result<Vec<Bloc
 }
 
 /// Whether, within one second, there is a moment at which no write is in flight.
-pub(super) fn comes_to_rest(sides: &mut Sides, minor: u32) -> Result<bool> {
+pub(super) fn becomes_idle(sides: &mut Sides, minor: u32) -> Result<bool> {
     for _ in 0..50 {
-        if sides.ask::<bool>(&Request::IsBusy(minor))? == [false; 2] {
+        if sides.query_both::<bool>(&Request::IsBusy(minor))? == [false; 2] {
             return Ok(true);
         }
         sleep(Duration::from_millis(20));

@@ -50,7 +50,7 @@ pub(super) fn proc() -> Result<String> {
 pub(super) fn healthy(minor: u32) -> Result<Device> {
     let device = drbd::proc(&proc()?).minor(minor).cloned().with_context(|| format!("drbd{minor} is not up"))?;
     let Device { connection, disk, peer_disk, .. } = &device;
-    ensure!(device.whole() && !connection.is_syncing(), "drbd{minor} is {connection} {disk}/{peer_disk}");
+    ensure!(device.is_in_sync() && !connection.is_syncing(), "drbd{minor} is {connection} {disk}/{peer_disk}");
     Ok(device)
 }
 

@@ -48,19 +48,20 @@ pub(super) fn update(
     change: impl FnOnce(&mut Sides, &mut Record) -> Result<()>,
 ) -> Result<Comparison> {
     // Lock only on the first node. Otherwise two jobs could deadlock, each holding one node's lock.
-    sides.tell_one(At::First, &Request::Lock(true))?;
-    let [first, second] = sides.ask::<String>(&Request::Load(RECORD.to_owned()))?.map(|text| Record::parse(&text));
+    sides.run_on(At::First, &Request::Lock(true))?;
+    let [first, second] =
+        sides.query_both::<String>(&Request::Load(RECORD.to_owned()))?.map(|text| Record::parse(&text));
     let mut record = std::cmp::max_by_key(first?, second?, |record| record.state.revision);
     change(sides, &mut record)?;
     record.count();
-    sides.tell(&Request::Store(RECORD.to_owned(), record.text()?))?;
-    sides.tell_one(At::First, &Request::Lock(false))?;
+    sides.run_on_both(&Request::Store(RECORD.to_owned(), record.text()?))?;
+    sides.run_on(At::First, &Request::Lock(false))?;
     Ok(record.state)
 }
 
 /// Drops the blocks of a deleted disk, which a later disk with the same minor number would otherwise inherit.
 pub(super) fn forget(sides: &mut Sides, resource: &str, minor: u32) -> Result<()> {
-    sides.tell(&Request::Select(resource.to_owned()))?;
+    sides.run_on_both(&Request::Select(resource.to_owned()))?;
     let forgotten = update(sides, |_, record| {
         record.blocks.retain(|block| block.minor != minor);
         record.state.is_partial &= !record.blocks.is_empty();

@@ -52,7 +52,7 @@ impl Options {
 /// Repairs a mirror. The record is cleared last, so that an interrupted repair can be repeated.
 pub(super) fn run(sides: &mut Sides, options: &Options) -> Result<()> {
     let mirror = Mirror::find(&options.resource)?;
-    sides.tell(&Request::Select(mirror.resource.clone()))?;
+    sides.run_on_both(&Request::Select(mirror.resource.clone()))?;
     let repair = |sides: &mut Sides, blocks: &[Block]| {
         // Skip disks that have been removed since the comparison.
         let volumes = blocks.chunk_by(|a, b| a.minor == b.minor).filter(|it| mirror.backing(it[0].minor).is_ok());
@@ -64,7 +64,7 @@ pub(super) fn run(sides: &mut Sides, options: &Options) -> Result<()> {
     let repaired = record::update(sides, |sides, record| {
         ensure!(record.state.revision == options.revision, "the finding has changed meanwhile; run the command again");
         if !record.blocks.is_empty() {
-            sides.tell(&Request::Store(REPAIRED.to_owned(), record.text()?))?;
+            sides.run_on_both(&Request::Store(REPAIRED.to_owned(), record.text()?))?;
         }
         record.state.rewritten = repair(sides, &std::mem::take(&mut record.blocks))?;
         if std::mem::take(&mut record.state.is_partial) {
@@ -86,11 +86,11 @@ fn repair_batch(sides: &mut Sides, mirror: &Mirror, batch: &[Block], options: &O
     let device = mirror::healthy(minor)?;
     let is_only_writer = device.role == Role::Primary && (mirror.vm().is_none() || device.peer_role == Role::Secondary);
     ensure!(is_only_writer, "{} is used on the other node now; run the command again", mirror.resource);
-    let generation = sides.ask::<String>(&Request::Generation(minor))?;
+    let generation = sides.query_both::<String>(&Request::Generation(minor))?;
     let mut rewritten = 0;
     // Pause the guest, because a guest write between the read and the write below would be lost.
     while_paused(options.guest, mirror.vm().unwrap_or_default(), || {
-        ensure!(compare::comes_to_rest(sides, minor)?, "something keeps writing to drbd{minor}; stop it first");
+        ensure!(compare::becomes_idle(sides, minor)?, "something keeps writing to drbd{minor}; stop it first");
         let mut disk = Disk::open(&format!("/dev/drbd{minor}"), OFlags::WRONLY)?;
         for (block, now) in batch.iter().zip(compare::read(sides, minor, offsets())?) {
             if let Some(content) = wanted(block, &now, generation != block.generation, options.keep())? {
@@ -101,7 +101,7 @@ fn repair_batch(sides: &mut Sides, mirror: &Mirror, batch: &[Block], options: &O
         }
         disk.sync()?;
         // This request also checks with DRBD that both copies have received the writes.
-        sides.ask::<bool>(&Request::IsBusy(minor)).map(drop)
+        sides.query_both::<bool>(&Request::IsBusy(minor)).map(drop)
     })?;
     Ok(rewritten)
 }

@@ -18,7 +18,7 @@ use crate::disk::Disk;
 use crate::features::copies::comparison::{BLOCK, PROGRAM};
 use crate::node::At;
 use crate::node::process::{Process, Running, one_line, run};
-use crate::pair::drbd::{Generation, VOLUMES};
+use crate::pair::drbd::{Generation, VOLUME_MINOR_STEP};
 use crate::pair::lvm;
 use crate::run::atomic;
 
@@ -71,7 +71,7 @@ impl Side {
             }
             Request::IsBusy(minor) => return Ok(json!(mirror::healthy(*minor)?.is_busy)),
             Request::Generation(minor) => {
-                let line = run(&["drbdadm", "get-gi", &format!("{resource}/{}", minor / VOLUMES)])?;
+                let line = run(&["drbdadm", "get-gi", &format!("{resource}/{}", minor / VOLUME_MINOR_STEP)])?;
                 return Ok(json!(Generation::parse(&line).context("DRBD names no generation")?.to_string()));
             }
             Request::Lock(is_taken) => self.lock = is_taken.then(|| lock("copies.lock")).transpose()?,
@@ -84,7 +84,8 @@ impl Side {
                 .with_context(|| format!("{} can't be written", path(start).display()))?,
             Request::Snapshot(label) => {
                 for (minor, backing) in &self.mirror.volumes {
-                    let name = lvm::snapshot(self.mirror.vm().context("it is no VM's")?, label, minor / VOLUMES);
+                    let name =
+                        lvm::snapshot(self.mirror.vm().context("it is no VM's")?, label, minor / VOLUME_MINOR_STEP);
                     run(&["lvcreate", "-q", "-s", "-kn", "-n", &name, backing.trim_start_matches("/dev/")])?;
                 }
             }
@@ -143,7 +144,7 @@ impl Sides {
     }
 
     /// Sends a request to both nodes, and returns the replies in node order.
-    pub(super) fn ask<T: DeserializeOwned>(&mut self, request: &Request) -> Result<[T; 2]> {
+    pub(super) fn query_both<T: DeserializeOwned>(&mut self, request: &Request) -> Result<[T; 2]> {
         self.send(request)?;
         let (own, peer) = (self.own.answer(request), self.receive());
         let (own, peer) = (serde_json::from_value(own?)?, serde_json::from_value(peer?)?);
@@ -151,11 +152,11 @@ impl Sides {
     }
 
     /// Sends both nodes a request that returns no value.
-    pub(super) fn tell(&mut self, request: &Request) -> Result<()> {
-        self.ask::<()>(request).map(drop)
+    pub(super) fn run_on_both(&mut self, request: &Request) -> Result<()> {
+        self.query_both::<()>(request).map(drop)
     }
 
-    pub(super) fn tell_one(&mut self, at: At, request: &Request) -> Result<()> {
+    pub(super) fn run_on(&mut self, at: At, request: &Request) -> Result<()> {
         if at == self.at { self.own.answer(request) } else { self.send(request).and_then(|()| self.receive()) }
             .map(drop)
     }

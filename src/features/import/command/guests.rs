@@ -10,19 +10,19 @@ use crate::answers::load::size::SMALLEST_DISK;
 use crate::answers::written;
 use crate::command::answers_file::with_vm;
 use crate::command::steps::columns;
-use crate::command::{print, print_json, say};
+use crate::command::{print, print_json, print_message};
 use crate::exit::{self, WrongUsage};
 use crate::features::import::protocol::{Candidate, Import, PROGRAM};
 use crate::node::{At, Cmd, Pair};
 use crate::pair::device::bytes;
-use crate::pair::guest::{Language, taken};
-use crate::run::config::Beside;
+use crate::pair::guest::{Language, imported};
+use crate::run::config::CompanionFile;
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
 
 /// Queries a host's guests through the first node: those named in `names`, or all if `names` is empty.
-pub(super) fn ask(pair: &Pair, host: &str, names: &[&str]) -> Result<Vec<Candidate>> {
+pub(super) fn query(pair: &Pair, host: &str, names: &[&str]) -> Result<Vec<Candidate>> {
     let read = Cmd::read([&PROGRAM[..], &["guests", "--", host], names].concat()).timeout(Duration::from_secs(1800));
     let output = pair.at(At::First).exec(&read)?;
     let said = output.errors();
@@ -38,10 +38,10 @@ pub(super) fn ask(pair: &Pair, host: &str, names: &[&str]) -> Result<Vec<Candida
 
 /// Finds the guest with this name or id, and fails if it can't be imported. `copied` is the guest that an earlier run
 /// imported under this name; it is used if no guest has the name any more.
-pub(super) fn one(pair: &Pair, host: &str, name: &str, copied: Option<&Candidate>) -> Result<Candidate> {
-    let mut found = ask(pair, host, &[name])?;
+pub(super) fn find_one(pair: &Pair, host: &str, name: &str, copied: Option<&Candidate>) -> Result<Candidate> {
+    let mut found = query(pair, host, &[name])?;
     if let Some(copied) = copied.filter(|_| found.is_empty()) {
-        found = ask(pair, host, &[&copied.id])?;
+        found = query(pair, host, &[&copied.id])?;
     }
     let [guest] = <[Candidate; 1]>::try_from(found).map_err(|found| {
         let ids: Vec<&str> = found.iter().map(|it| it.id.as_str()).collect();
@@ -65,7 +65,7 @@ pub(super) fn show(guests: &[Candidate], format: Format) -> Result<u8> {
         };
         print_json(&format!("{:#}\n", json!({"guests": guests.iter().map(entry).collect::<Vec<_>>()})))?;
     } else if guests.is_empty() {
-        say("That host has no guests.");
+        print_message("That host has no guests.");
     } else {
         let row = |it: &Candidate| {
             let disks: Vec<String> = it.disks.iter().map(|disk| bytes(disk.bytes)).collect();
@@ -79,8 +79,12 @@ pub(super) fn show(guests: &[Candidate], format: Format) -> Result<u8> {
 }
 
 /// Returns the answers text with the VM added, and the VM's definition file.
-pub(super) fn add(setup: &Setup, name: &str, Import { guest, bridges, .. }: &Import) -> Result<(String, Beside)> {
-    let described = taken::describe(Language::Libvirt, &guest.definition).map_err(|why| anyhow!("{name}: {why}"))?;
+pub(super) fn add(
+    setup: &Setup,
+    name: &str,
+    Import { guest, bridges, .. }: &Import,
+) -> Result<(String, CompanionFile)> {
+    let described = imported::describe(Language::Libvirt, &guest.definition).map_err(|why| anyhow!("{name}: {why}"))?;
     let file = format!("{name}.xml");
     let own = [
         ("definition", Some(file.clone())),

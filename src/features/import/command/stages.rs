@@ -12,7 +12,7 @@ use crate::exit;
 use crate::features::backup::job_results::results;
 use crate::features::backup::protocol::{Job, TPM_FILE};
 use crate::features::backup::variables as backup;
-use crate::features::import::protocol::{Goal, Import, JOB, Order, PROGRAM, Record, why_nothing_starts};
+use crate::features::import::protocol::{Goal, Import, JOB, JobInput, PROGRAM, Record, why_nothing_starts};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::device::bytes;
@@ -22,8 +22,8 @@ use crate::pair::health::cluster_view;
 use crate::plan::Plan;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::secrets::Secrets;
-use crate::plan::variables::{Source, UEFI_VOLUME, uuid};
-use crate::plan::vm::disk_is_gone;
+use crate::plan::variables::{UEFI_VOLUME, VariableSource, uuid};
+use crate::plan::vm::delete_disk_plan;
 use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
@@ -98,8 +98,8 @@ impl<'a> Stages<'a> {
         let start = format!("{operation}:");
         let running = Job::parse(&state.text()).filter(|job| job.runs(JOB) && job.token.starts_with(&start));
         let token = running.map_or_else(|| start + &run_id(), |job| job.token);
-        let (targets, _) = self.place(session)?;
-        let mut order = Order { import: self.import.clone(), goal, timeout: self.request.timeout, targets };
+        let (targets, _) = self.volumes_and_definition(session)?;
+        let mut order = JobInput { import: self.import.clone(), goal, timeout: self.request.timeout, targets };
         // Mask the screen's password: a plan displays the definition, and the job does not need the password.
         let definition = &mut order.import.guest.definition;
         *definition = masked(definition).unwrap_or(definition.clone());
@@ -107,12 +107,16 @@ impl<'a> Stages<'a> {
     }
 
     /// Returns the VM's volumes on this pair, and the VM's definition that refers to them.
-    fn place(&self, session: &Session<'_>) -> Result<(Vec<(u32, String)>, String)> {
+    fn volumes_and_definition(&self, session: &Session<'_>) -> Result<(Vec<(u32, String)>, String)> {
         let (answers, survey) = (&self.next.answers, &session.survey);
-        let source =
-            Source { answers, platform: &survey.platform, secrets: &Secrets::placeholders(), found: &survey.found };
+        let source = VariableSource {
+            answers,
+            platform: &survey.platform,
+            secrets: &Secrets::placeholders(),
+            found: &survey.found,
+        };
         let (vm, variables) = answers.vms.iter().zip(source.vms()).next_back().context("there is no VM")?;
-        let mut targets = backup::targets(answers, vm, &variables);
+        let mut targets = backup::restore_targets(answers, vm, &variables);
         targets.retain(|(number, _)| *number != TPM_FILE);
         Ok((targets, variables["text"].as_str().unwrap_or_default().to_owned()))
     }
@@ -135,7 +139,8 @@ impl<'a> Stages<'a> {
     }
 
     fn isolated(&self, session: &Session<'_>) -> Result<String> {
-        let (answers, name, (targets, text)) = (&self.next.answers, isolated::name(self.name), self.place(session)?);
+        let (answers, name, (targets, text)) =
+            (&self.next.answers, isolated::name(self.name), self.volumes_and_definition(session)?);
         let copy = |number: u32| isolated::volume(self.name, number, number < UEFI_VOLUME);
         let copies: Vec<_> = targets.iter().map(|(number, device)| (*number, device, copy(*number))).collect();
         let isolation = Isolation {
@@ -161,7 +166,7 @@ impl<'a> Stages<'a> {
         operation
             .plan
             .steps
-            .extend(after(whole.of_vm(self.name), &definition::disks_and_files(&whole, self.name)?).steps);
+            .extend(without_prefix(whole.of_vm(self.name), &definition::disks_and_files(&whole, self.name)?).steps);
         operation.plan.steps.extend(definition::steps_for_all_vms(&whole));
         let mut start = self.load("vm-start", json!({}))?.plan.steps.remove(0);
         "start".clone_into(&mut start.step.id);
@@ -184,9 +189,9 @@ impl<'a> Stages<'a> {
         let mut operation = self.with_job("vm-import-discard", session, Goal::Discard)?;
         let made = definition::disks_and_files(&runner.install_plan(session)?.0, name)?;
         let first = made.steps.first().map(|step| step.step.id.as_str());
-        operation.plan.steps.extend(undo::prepared(&session.pair, &made, first, &runner.history()?)?.plan.steps);
+        operation.plan.steps.extend(undo::undo_plan(&session.pair, &made, first, &runner.history()?)?.plan.steps);
         "import".clone_into(&mut operation.plan.steps[0].step.id);
-        operation.plan.steps.extend(disk_is_gone(&self.next.answers, name).steps);
+        operation.plan.steps.extend(delete_disk_plan(&self.next.answers, name).steps);
         Ok(operation)
     }
 }
@@ -202,7 +207,7 @@ fn require_startable(session: &Session<'_>) -> Result<()> {
 
 /// Removes the actions of `beginning` from the start of a plan. The guest is down while the rest runs, so nothing is
 /// checked twice.
-fn after(mut plan: Plan, beginning: &Plan) -> Plan {
+fn without_prefix(mut plan: Plan, beginning: &Plan) -> Plan {
     for (step, done) in plan.steps.iter_mut().zip(&beginning.steps) {
         step.actions.drain(..done.actions.len());
     }

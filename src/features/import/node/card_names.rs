@@ -23,8 +23,8 @@ pub(super) fn bind(disks: &[String], cards: &[(String, String)]) -> Result<()> {
         is_found = true;
         fish.ask("mount", &[&root, "/"])?;
         // This symlink means that an administrator has switched predictable interface names off.
-        let is_off = fish.holds("is-symlink", &["/etc/systemd/network/99-default.link"])?;
-        let has_selinux = fish.holds("exists", &["/etc/selinux/config"])?;
+        let is_off = fish.is_true("is-symlink", &["/etc/systemd/network/99-default.link"])?;
+        let has_selinux = fish.is_true("exists", &["/etc/selinux/config"])?;
         for (path, text) in cards.iter().filter(|_| !is_off).map(|(mac, name)| rule(mac, name)) {
             fish.ask("mkdir-p", &["/etc/systemd/network"])?;
             fish.ask("write", &[&path, &text])?;

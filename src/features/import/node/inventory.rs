@@ -10,7 +10,7 @@ use crate::features::import::protocol::Candidate;
 use crate::node::quote;
 use crate::pair::device::bytes;
 use crate::pair::guest::Language;
-use crate::pair::guest::taken::{self, UEFI_VARIABLES, proxmox, vmx};
+use crate::pair::guest::imported::{self, UEFI_VARIABLES_BYTES, proxmox, vmx};
 
 /// The throughput of SSH over a 1 Gbit/s link.
 const BYTES_PER_MINUTE: u64 = 60 * 110_000_000;
@@ -58,9 +58,9 @@ fn display_name(setting: &str) -> Option<String> {
 
 fn describe(source: &Source, guest: &mut Candidate) -> Result<()> {
     guest.state = source.ask(&["state", &guest.id])?;
-    guest.is_disabled = source.affirms("is_disabled", &guest.id)?;
+    guest.is_disabled = source.is_true("is_disabled", &guest.id)?;
     let (config, id) = (source.ask(&["config", &guest.id])?, quote::word(&guest.id));
-    let enabling = source.enabling(&guest.id);
+    let enabling = source.enable_command(&guest.id);
     guest.way_back = match source.kind {
         Kind::Libvirt => format!("{enabling} && virsh start {id}"),
         Kind::Proxmox => format!("{enabling} && qm start {id}"),
@@ -71,7 +71,7 @@ fn describe(source: &Source, guest: &mut Candidate) -> Result<()> {
         Kind::Proxmox => proxmox::describe(guest, &config),
         Kind::Esxi => vmx::describe_remote(guest, &config).map_err(|why| anyhow!(why))?,
     }
-    let described = taken::read(Language::Libvirt, &guest.definition).map_err(|why| anyhow!(why))?;
+    let described = imported::read(Language::Libvirt, &guest.definition).map_err(|why| anyhow!(why))?;
     guest.changes.extend(described.changes);
     guest.obstacles.extend(described.obstacles);
     for disk in &mut guest.disks {
@@ -84,7 +84,7 @@ fn describe(source: &Source, guest: &mut Candidate) -> Result<()> {
             bytes.with_context(|| format!("{} is no disk that can be copied", disk.volume))?.next_multiple_of(512);
     }
     if let Some(volume) = guest.uefi_variables.take().or(described.uefi_variables) {
-        let fits = source.contents_if_any(&volume, UEFI_VARIABLES)?.len() as u64 == UEFI_VARIABLES;
+        let fits = source.contents_if_any(&volume, UEFI_VARIABLES_BYTES)?.len() as u64 == UEFI_VARIABLES_BYTES;
         guest.uefi_variables = fits.then_some(volume);
     }
     if described.packages.contains(&"tpm") {
@@ -110,10 +110,10 @@ fn describe(source: &Source, guest: &mut Candidate) -> Result<()> {
 }
 
 fn of_libvirt(source: &Source, guest: &mut Candidate, config: &str) -> Result<()> {
-    guest.disks = taken::disks(config);
-    (guest.definition, guest.changes) = taken::prepare(Language::Libvirt, config).map_err(|why| anyhow!(why))?;
+    guest.disks = imported::disks(config);
+    (guest.definition, guest.changes) = imported::prepare(Language::Libvirt, config).map_err(|why| anyhow!(why))?;
     if guest.state == "running" {
-        let live = taken::disks(&source.ask(&["live_config", &guest.id])?);
+        let live = imported::disks(&source.ask(&["live_config", &guest.id])?);
         let is_same = live.iter().map(|it| &it.volume).eq(guest.disks.iter().map(|it| &it.volume));
         ensure!(is_same, "it runs with other disks than it would start with; make them agree: virsh edit");
         guest.disks = live;

@@ -86,7 +86,7 @@ impl<'a> Qemu<'a> {
 
     /// Exports the disks over NBD and calls `copy`, with the writes so far marked in [`PENDING`]. The marks are cleared
     /// only if `copy` succeeds.
-    pub(super) fn offer<T>(&self, bitmap: &str, copy: impl FnOnce(&[Export]) -> Result<T>) -> Result<T> {
+    pub(super) fn with_exports<T>(&self, bitmap: &str, copy: impl FnOnce(&[Export]) -> Result<T>) -> Result<T> {
         let clear = |node: &str, name: &str| ("clear", json!({"node": node, "name": name}));
         self.change(|_, node| {
             vec![("merge", json!({"node": node, "target": PENDING, "bitmaps": [bitmap]})), clear(node, bitmap)]

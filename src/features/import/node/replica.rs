@@ -19,27 +19,27 @@ use super::{tpm, zeros};
 use crate::features::backup::node::job::Job;
 use crate::features::backup::node::pieces::PIECE;
 use crate::features::backup::node::{host, note, restore};
-use crate::features::import::protocol::{Candidate, Order, Record};
-use crate::pair::guest::taken::UEFI_VARIABLES;
+use crate::features::import::protocol::{Candidate, JobInput, Record};
+use crate::pair::guest::imported::UEFI_VARIABLES_BYTES;
 use crate::plan::variables::{TPM_VOLUME, UEFI_VOLUME};
 use crate::random;
 use crate::run::atomic;
 
 /// After a pass that copies fewer bytes than this, another pass would not shorten the outage.
-const LITTLE: u64 = 32 << 20;
+const SMALL_PASS_BYTES: u64 = 32 << 20;
 /// The passes are limited because a guest may write faster than the link can copy.
 const MOST_PASSES: usize = 6;
 
 pub(super) struct Replica<'a> {
     job: &'a Job<'a>,
     source: &'a Source,
-    order: &'a Order,
+    order: &'a JobInput,
     guest: &'a Candidate,
     record: Record,
 }
 
 impl<'a> Replica<'a> {
-    pub(super) fn open(job: &'a Job<'a>, source: &'a Source, order: &'a Order) -> Self {
+    pub(super) fn open(job: &'a Job<'a>, source: &'a Source, order: &'a JobInput) -> Self {
         let (import, guest) = (order.import.clone(), &order.import.guest);
         let record = match serde_json::from_str(&note::read(&Record::name(job.vm))) {
             Ok(earlier) => Record { format: Record::FORMAT, import, ..earlier },
@@ -111,12 +111,12 @@ impl<'a> Replica<'a> {
             qemu.record(&self.record.basis)?;
         }
         for _ in 0..MOST_PASSES {
-            let bytes = qemu.offer(&self.record.basis.clone(), |exports| {
+            let bytes = qemu.with_exports(&self.record.basis.clone(), |exports| {
                 self.expect_first_copies();
                 let copy = |(number, export): (usize, &Export)| self.copy(number, export, export.marked(PENDING)?);
                 exports.iter().enumerate().map(copy).sum::<Result<u64>>()
             })?;
-            if bytes < LITTLE {
+            if bytes < SMALL_PASS_BYTES {
                 break;
             }
         }
@@ -126,7 +126,7 @@ impl<'a> Replica<'a> {
     /// Copies from a guest that is off, one disk after the other.
     fn copy_stopped(&mut self) -> Result<()> {
         let (source, guest, mut written) = (self.source, self.guest, None);
-        if self.record.is_tracked && source.affirms("is_disabled", &guest.id)? {
+        if self.record.is_tracked && source.is_true("is_disabled", &guest.id)? {
             let all = (0..guest.disks.len()).map(|number| qemu::last_writes(source, guest, number, &self.record.basis));
             written =
                 all.collect::<Result<_>>().inspect_err(|why| host::log(&format!("all is read again: {why:#}"))).ok();
@@ -177,7 +177,7 @@ impl<'a> Replica<'a> {
         job.total.fetch_add(total, Ordering::Relaxed);
         job.total.fetch_sub(bytes - copied, Ordering::Relaxed);
         let sift = |batch: &[Range<u64>]| {
-            let work = scanner.as_mut().map_or_else(|| Work::read_all(batch), |scanner| scanner.sift(batch));
+            let work = scanner.as_mut().map_or_else(|| Work::read_all(batch), |scanner| scanner.classify(batch));
             job.total.fetch_sub(transfer::length(batch) - transfer::length(&work.to_read), Ordering::Relaxed);
             work
         };
@@ -195,8 +195,8 @@ impl<'a> Replica<'a> {
     /// Copies the UEFI variables and the TPM state, if the imported guest retains them.
     fn copy_firmware_state(&self) -> Result<()> {
         if let Some((volume, target)) = self.guest.uefi_variables.as_ref().zip(self.order.target(UEFI_VOLUME)) {
-            let variables = self.source.contents(volume, UEFI_VARIABLES)?;
-            ensure!(variables.len() as u64 == UEFI_VARIABLES, "{volume} has become shorter; repeat the command");
+            let variables = self.source.contents(volume, UEFI_VARIABLES_BYTES)?;
+            ensure!(variables.len() as u64 == UEFI_VARIABLES_BYTES, "{volume} has become shorter; repeat the command");
             overwrite(target, &variables)?;
         }
         if let Some((volume, target)) = self.guest.tpm_state.as_ref().zip(self.order.target(TPM_VOLUME)) {

@@ -137,12 +137,12 @@ impl Source {
         Ok(output.text().trim().to_owned())
     }
 
-    pub(super) fn affirms(&self, question: &str, guest: &str) -> Result<bool> {
+    pub(super) fn is_true(&self, question: &str, guest: &str) -> Result<bool> {
         Ok(self.output(&[question, guest])?.ok())
     }
 
     /// Returns the command, to be run on the host, that lets a disabled guest start again.
-    pub(super) fn enabling(&self, guest: &str) -> String {
+    pub(super) fn enable_command(&self, guest: &str) -> String {
         let guest = quote::word(guest);
         match self.kind {
             Kind::Libvirt => format!("virsh define {FOLDER}/{guest}.xml"),
@@ -152,7 +152,7 @@ impl Source {
     }
 
     pub(super) fn enable(&self, guest: &str) -> Result<()> {
-        self.ask(&["sh", "-c", &self.enabling(guest)]).map(drop)
+        self.ask(&["sh", "-c", &self.enable_command(guest)]).map(drop)
     }
 
     /// Activates a volume and calls `open` with its path.

@@ -9,7 +9,7 @@ use roxmltree::{Document, Node};
 use super::source::{Kind, Source};
 use crate::features::backup::protocol::tpm_file;
 use crate::features::import::protocol::Candidate;
-use crate::pair::guest::taken::EMPTY_TPM;
+use crate::pair::guest::imported::EMPTY_TPM;
 
 /// The most that is read. A TPM state is smaller than 200 KiB.
 const MOST_BYTES: u64 = 1 << 20;
@@ -26,8 +26,8 @@ const NEWEST_STATE: u16 = 3;
 /// Decides whether the guest's TPM state can be imported, and notes the result in `guest.changes`. `config` is the
 /// guest's configuration on its host.
 pub(super) fn describe(source: &Source, guest: &mut Candidate, config: &str) -> Result<()> {
-    let usable = match place(source.kind, &guest.id, config) {
-        Some(volume) => store(&source.contents_if_any(&volume, MOST_BYTES)?).map(|_| volume),
+    let usable = match state_location(source.kind, &guest.id, config) {
+        Some(volume) => to_linear_store(&source.contents_if_any(&volume, MOST_BYTES)?).map(|_| volume),
         None => Err(anyhow!("its host does not hand the state out")),
     };
     guest.changes.retain(|change| change != EMPTY_TPM);
@@ -44,10 +44,10 @@ pub(super) fn describe(source: &Source, guest: &mut Candidate, config: &str) -> 
 /// Reads the TPM state from a volume or file of the source, and returns the bytes to write at the start of the VM's TPM
 /// volume.
 pub(super) fn read(source: &Source, volume: &str) -> Result<Vec<u8>> {
-    store(&source.contents(volume, MOST_BYTES)?)
+    to_linear_store(&source.contents(volume, MOST_BYTES)?)
 }
 
-fn place(kind: Kind, id: &str, config: &str) -> Option<String> {
+fn state_location(kind: Kind, id: &str, config: &str) -> Option<String> {
     match kind {
         Kind::Proxmox => {
             let mut options = config.lines().find_map(|line| line.strip_prefix("tpmstate0:"))?.trim().split(',');
@@ -73,7 +73,7 @@ fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
 
 /// Converts either format to a linear store that contains only the permanent state. The error says why the nodes' swtpm
 /// could not use the state.
-fn store(bytes: &[u8]) -> Result<Vec<u8>> {
+fn to_linear_store(bytes: &[u8]) -> Result<Vec<u8>> {
     const NONE: &str = "its host has no state of a TPM 2.0 for it";
     let start = if bytes.starts_with(STORE_MAGIC) { field(bytes, 12).map_or(0, u32::from_le_bytes) } else { 0 };
     let file = bytes.get(usize::try_from(start)?..).context(NONE)?;
@@ -101,18 +101,18 @@ mod tests {
     fn a_state_that_the_nodes_could_not_use_is_named_with_the_reason() {
         let good =
             [&[2, 1, 0, 10, 0, 0, 0, 0, 0, 28, 0, 1, 0, 0, 0, 12, 0, 3][..], &STATE_MAGIC, b"\0\x03keys"].concat();
-        let volume = store(&[&good[..], &[0; 100]].concat()).unwrap();
+        let volume = to_linear_store(&[&good[..], &[0; 100]].concat()).unwrap();
         assert!(volume.ends_with(b"keys"));
-        assert_eq!(store(&volume).unwrap(), volume);
+        assert_eq!(to_linear_store(&volume).unwrap(), volume);
         for (offset, byte, why) in
             [(5, 1, "encrypted"), (9, 29, "cut short"), (18, 0, "no state of a TPM 2.0"), (23, 4, "newer libtpms")]
         {
             let mut bad = good.clone();
             bad[offset] = byte;
-            assert!(store(&bad).unwrap_err().to_string().contains(why), "{why}");
+            assert!(to_linear_store(&bad).unwrap_err().to_string().contains(why), "{why}");
         }
         for nothing in [&[][..], &[0; 512], STORE_MAGIC, &volume[..100]] {
-            assert!(store(nothing).unwrap_err().to_string().contains("no state"));
+            assert!(to_linear_store(nothing).unwrap_err().to_string().contains("no state"));
         }
     }
 
@@ -121,13 +121,13 @@ mod tests {
         let domain = |inner: &str| {
             let devices =
                 format!("<disk><source type='file' path='/disk'/></disk><tpm><backend>{inner}</backend></tpm>");
-            place(Kind::Libvirt, "1-2", &format!("<domain><devices>{devices}</devices></domain>")).unwrap()
+            state_location(Kind::Libvirt, "1-2", &format!("<domain><devices>{devices}</devices></domain>")).unwrap()
         };
         assert_eq!(domain(""), "/var/lib/libvirt/swtpm/1-2/tpm2/tpm2-00.permall");
         assert_eq!(domain("<source type='dir' path='/srv/tpm'/>"), "/srv/tpm/tpm2-00.permall");
         assert_eq!(domain("<source type='file' path='/dev/tpm-state'/>"), "/dev/tpm-state");
         for line in ["tpmstate0: lvm:a,size=4M,version=v2.0", "cores: 2\ntpmstate0: version=v2.0,file=lvm:a"] {
-            assert_eq!(place(Kind::Proxmox, "100", line).as_deref(), Some("lvm:a"));
+            assert_eq!(state_location(Kind::Proxmox, "100", line).as_deref(), Some("lvm:a"));
         }
     }
 }

@@ -38,7 +38,7 @@ impl<'a> Scanner<'a> {
 
     /// Sorts parts into those to read and those to clear. A scan only saves time, so after a failed scan all further
     /// parts are simply read.
-    pub(super) fn sift(&mut self, parts: &[Range<u64>]) -> Work {
+    pub(super) fn classify(&mut self, parts: &[Range<u64>]) -> Work {
         let whole = parts.iter().filter(|part| !self.has_failed && part.end - part.start == PIECE);
         let candidates = self.empty_among(&whole.map(|part| part.start).collect(), SAMPLE);
         let empty = candidates.and_then(|starts| self.empty_among(&starts, PIECE)).unwrap_or_else(|why| {

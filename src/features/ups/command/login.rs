@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 
-use crate::command::say;
+use crate::command::print_message;
 use crate::features::ups::settings::{LOGIN, LOGIN_FAILURE, Login, quoted};
 
 const TIMEOUT: Duration = Duration::from_secs(4);
@@ -82,7 +82,7 @@ pub(super) fn start() -> Sender<bool> {
                     failure.as_ref().map_or_else(|| fs::remove_file(LOGIN_FAILURE), |it| fs::write(LOGIN_FAILURE, it)),
                 );
                 if let Some(failure) = failure {
-                    say(&failure);
+                    print_message(&failure);
                 }
             }
         }

@@ -18,7 +18,7 @@ const DEAD_TIME: u64 = 30;
 /// must then be on mains.
 const LONG_SILENCE: u64 = 3600;
 /// upsd never withdraws a shutdown order. If upsd still runs on mains this long after the order, no shutdown is coming.
-const LONGEST_ORDER: u64 = 600;
+const STALE_SHUTDOWN_ORDER: u64 = 600;
 /// In percent. Smaller changes of the charge are noise.
 const STEP: u64 = 3;
 /// A charge that has not dropped by [`STEP`] for this long is no longer falling.
@@ -124,7 +124,7 @@ impl Supply {
         };
         let mut reading = self.without_placeholders(told);
         reading.on_battery = self.is_on_battery(&told);
-        self.weigh_flags(&mut reading, is_foreign);
+        self.apply_flags(&mut reading, is_foreign);
         // Intermittent contact must not make one power failure look like many flickers.
         let is_unbroken = reading.on_battery || self.silent_since.is_none();
         if !(is_unbroken && self.last.is_some_and(|(last, _)| last.on_battery == reading.on_battery)) {
@@ -175,14 +175,14 @@ impl Supply {
 
     /// Applies the status flags to a reading. A flag that was set spuriously on mains is also ignored in the next power
     /// failure, and the charge and runtime decide instead.
-    fn weigh_flags(&mut self, reading: &mut Reading, is_foreign: bool) {
+    fn apply_flags(&mut self, reading: &mut Reading, is_foreign: bool) {
         let (signs, now, has_mains) = (reading.signs, self.now, !reading.on_battery);
         let is_contradicted = reading.has_good_numbers();
         let is_low = self.low_flag.update(signs.says_low, has_mains && is_contradicted, now)
             && (!is_contradicted || self.low_flag.age(now) >= FLICKER);
         // hapair's own NUT server runs no monitor, so only a foreign server can order a shutdown.
         let is_order = is_foreign && signs.is_shutdown_ordered;
-        let is_old = self.last.is_none() || self.shutdown_order.age(now) >= LONGEST_ORDER;
+        let is_old = self.last.is_none() || self.shutdown_order.age(now) >= STALE_SHUTDOWN_ORDER;
         self.is_ordered_off = self.shutdown_order.update(is_order, has_mains && is_old, now);
         let is_shutting_down = self.shutdown_flag.update(signs.says_shutdown && !is_order, has_mains, now);
         reading.on_battery |= self.is_ordered_off;
@@ -229,7 +229,7 @@ impl Supply {
         // A node that has just booted can't distinguish an old shutdown order from one that its peer is still carrying
         // out.
         let may_be_ordered_off =
-            self.shutdown_order.since.is_some() && self.shutdown_order.age(self.now) < LONGEST_ORDER;
+            self.shutdown_order.since.is_some() && self.shutdown_order.age(self.now) < STALE_SHUTDOWN_ORDER;
         let patience = if is_charged { STEADY } else { LONGEST_RECHARGE };
         !reading.on_battery && !may_be_ordered_off && self.now >= self.since + patience
     }

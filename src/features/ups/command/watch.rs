@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result};
 use super::policy::{Policy, Situation};
 use super::supply::Supply;
 use super::{LEAVING, Response, login};
-use crate::command::say;
+use crate::command::print_message;
 use crate::features::ups::settings::LEFT;
 use crate::features::ups::settings::{HOLD, Reading, SETTINGS, SHUTDOWN_FLAG_ADVICE, Settings};
 use crate::node::process::{Process, Running, one_line, uptime};
@@ -86,7 +86,7 @@ pub fn run() -> Result<()> {
         let reading = policy.own.reading();
         let state = reading.map(|it| (it.on_battery, it.worn, it.signs.says_shutdown));
         if std::mem::replace(&mut noted, state) != state {
-            note(&reading.ok_or(own.err().unwrap_or_default()));
+            log_change(&reading.ok_or(own.err().unwrap_or_default()));
         }
         if let Some((Response::Drain, has_worked)) = jobs.reap(now) {
             policy.has_drained = Some(has_worked);
@@ -107,9 +107,9 @@ pub fn run() -> Result<()> {
 }
 
 /// Writes a change of the UPS to the system's log, where `hapair events` finds it.
-fn note(reading: &Result<Reading, String>) {
+fn log_change(reading: &Result<Reading, String>) {
     let log = |text: String| Process::new(["logger", "-t", "hapair", &text]).output();
-    let words = reading.as_ref().map_or_else(|why| format!("not answering ({why})"), Reading::words);
+    let words = reading.as_ref().map_or_else(|why| format!("not answering ({why})"), Reading::describe);
     log(format!("the UPS is: {words}"));
     if reading.as_ref().is_ok_and(|it| it.signs.says_shutdown && !it.on_battery) {
         log(format!("the shutdown flag (FSD) is ignored on mains; {SHUTDOWN_FLAG_ADVICE}"));
@@ -148,7 +148,7 @@ impl Jobs {
         self.ended.push((response, now));
         let output = job.finish().ok()?;
         if !output.ok() {
-            say(&format!("hapair ups {}: {}", response.verb(), one_line(&output.errors())));
+            print_message(&format!("hapair ups {}: {}", response.verb(), one_line(&output.errors())));
         }
         Some((response, output.ok()))
     }

@@ -26,7 +26,7 @@ pub fn hash(password: &str) -> Result<String> {
 /// tried too.
 ///
 /// Takes equally long when `hashed` is `None`, so that timing does not reveal which user names exist.
-pub fn is_password(hashed: Option<&str>, password: &str) -> bool {
+pub fn verify_password(hashed: Option<&str>, password: &str) -> bool {
     let hashed = hashed.and_then(|text| PasswordHash::new(text).ok());
     let forms = BTreeSet::from([password.nfc().collect(), password.nfd().collect(), password.to_owned()]);
     forms.iter().any(|form: &String| match &hashed {
@@ -64,8 +64,8 @@ fn a_password_matches_in_every_form_of_its_accents_also_with_an_earlier_hash() {
         Argon2::default().hash_password(password.as_bytes(), &salt).unwrap().to_string()
     };
     for hashed in [hash(mixed).unwrap(), as_typed(composed), as_typed(decomposed)] {
-        assert!([composed, decomposed, mixed].iter().all(|typed| is_password(Some(&hashed), typed)));
-        assert!(!is_password(Some(&hashed), "grune Allee e"));
+        assert!([composed, decomposed, mixed].iter().all(|typed| verify_password(Some(&hashed), typed)));
+        assert!(!verify_password(Some(&hashed), "grune Allee e"));
     }
-    assert!(is_password(Some(&as_typed(mixed)), mixed) && !is_password(None, composed));
+    assert!(verify_password(Some(&as_typed(mixed)), mixed) && !verify_password(None, composed));
 }

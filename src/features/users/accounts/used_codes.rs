@@ -9,7 +9,7 @@ use super::secrets::PERIOD;
 
 /// Seconds for which a used code is stored. A code is valid for 90 seconds; the rest allows for a clock that is set
 /// back.
-const KEPT_FOR: u64 = 24 * 3600;
+const RETENTION_SECONDS: u64 = 24 * 3600;
 /// Using a code also invalidates the codes of this many earlier periods, which can be valid at the same time.
 const EARLIER_PERIODS: u64 = 2;
 
@@ -42,7 +42,7 @@ impl UsedCodes {
 
     /// Drops the codes that no node would accept any more.
     pub fn forget_expired(&mut self, now: Timestamp) {
-        let oldest = now.as_second().unsigned_abs().saturating_sub(KEPT_FOR) / PERIOD;
+        let oldest = now.as_second().unsigned_abs().saturating_sub(RETENTION_SECONDS) / PERIOD;
         self.0.retain(|it| it.period >= oldest);
     }
 

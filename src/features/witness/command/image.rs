@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
-use crate::command::say;
+use crate::command::print_message;
 use crate::exit::WrongUsage;
 use crate::node::Output;
 use crate::node::process::{Process, run};
@@ -42,8 +42,8 @@ pub struct Image {
 ///
 /// # Errors
 /// Exit code 2 for an unusable key or output file, 4 if mmdebstrap is not installed, 1 if the build fails.
-pub fn build(image: &Image, places: &GlobalOptions, is_dry_run: bool) -> Result<()> {
-    let (out, key) = (image.out.display(), public_key(image, places)?);
+pub fn build(image: &Image, global_options: &GlobalOptions, is_dry_run: bool) -> Result<()> {
+    let (out, key) = (image.out.display(), public_key(image, global_options)?);
     if image.out.exists() {
         return Err(WrongUsage(format!("{out} exists; remove it, or name another file with --out")).into());
     }
@@ -55,17 +55,17 @@ pub fn build(image: &Image, places: &GlobalOptions, is_dry_run: bool) -> Result<
         return Err(refused(None, what, "apt install mmdebstrap").into());
     }
     if is_dry_run {
-        say(&format!("This would build {out} from Debian's packages."));
+        print_message(&format!("This would build {out} from Debian's packages."));
         return Ok(());
     }
-    say("Building the image from Debian's packages; that takes a minute or two.");
+    print_message("Building the image from Debian's packages; that takes a minute or two.");
     let work = tempfile::tempdir_in(folder)?;
     let layer = work.path().join("layer.tar");
     build_tree(&layer, &image.architecture, &key)?;
     let host_key = host_key(&layer)?;
     pack(&mut File::open(&layer)?, &image.architecture, archive.as_file_mut())?;
     archive.persist_noclobber(&image.out).with_context(|| format!("writing {out}"))?;
-    say(&format!(
+    print_message(&format!(
         "{out} is ready. It contains private keys, so give it to nobody else.\n\
          1. Import it on the NAS's admin page, and create a container from it that restarts automatically.\n\
          2. Publish its TCP ports 5403 and 2222 under the same numbers.\n\
@@ -74,8 +74,9 @@ pub fn build(image: &Image, places: &GlobalOptions, is_dry_run: bool) -> Result<
     Ok(())
 }
 
-fn public_key(image: &Image, places: &GlobalOptions) -> Result<String, WrongUsage> {
-    let of_identity = places.identity.as_ref().map(|private| PathBuf::from(format!("{}.pub", private.display())));
+fn public_key(image: &Image, global_options: &GlobalOptions) -> Result<String, WrongUsage> {
+    let of_identity =
+        global_options.identity.as_ref().map(|private| PathBuf::from(format!("{}.pub", private.display())));
     let usual = || std::env::home_dir().unwrap_or_default().join(".ssh/id_ed25519.pub");
     let path = image.key.clone().or(of_identity).unwrap_or_else(usual);
     let wrong = |why: String| WrongUsage(format!("{}: {why}; name your public SSH key with --key", path.display()));

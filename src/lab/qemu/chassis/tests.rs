@@ -3,7 +3,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::super::super::machines::Machine;
-use super::super::emulator::{Bug, Emulator, found};
+use super::super::emulator::{Bug, Emulator, find_program};
 use super::*;
 use crate::lab::bmc::{Bmc, Chassis as _};
 use crate::lab::command;
@@ -47,9 +47,9 @@ fn boots(console: &Path, times: usize) -> usize {
 /// Uses ipmitool over the network, a real ipmi_sim, and a real QEMU machine with the lab's hardware.
 #[test]
 fn a_bmc_really_switches_a_qemu() {
-    let Some(program) = found("qemu-system-x86_64") else {
+    let Some(program) = find_program("qemu-system-x86_64") else {
         // Print directly, because the test harness would capture the message.
-        return crate::command::say("skipped: a_bmc_really_switches_a_qemu needs qemu-system-x86");
+        return crate::command::print_message("skipped: a_bmc_really_switches_a_qemu needs qemu-system-x86");
     };
     let folder = tempfile::tempdir().unwrap();
     let hardware = hardware(folder.path());

@@ -1,5 +1,5 @@
 use super::*;
-use crate::node::scripted::says;
+use crate::node::scripted::succeeds;
 
 // The output of the script, lsblk, blkid and find on a server with a SATA disk (GPT), an NVMe disk (DOS table, logical
 // partitions), LVM on one partition, a USB stick without a table and an empty disk. The lines of sfdisk are from util-linux 2.38.
@@ -21,7 +21,7 @@ const USES: &str = "==> /proc/self/mountinfo <==\n\
     ==> /proc/swaps <==\nFilename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n/dev/nvme0n1p1                          partition\t1046524\t\t0\t\t-2\n";
 
 fn found() -> Blocks {
-    parse(&[BLOCKS, LSBLK, BLKID, BY_ID, USES].map(says))
+    parse(&[BLOCKS, LSBLK, BLKID, BY_ID, USES].map(succeeds))
 }
 
 fn disk<'a>(blocks: &'a Blocks, name: &str) -> &'a Disk {
@@ -38,7 +38,7 @@ fn a_gpt_disk_is_read_with_its_content_and_free_space() {
     assert_eq!((sda.table.as_str(), sda.transport.as_str()), ("gpt", "sata"));
     assert_eq!(sda.by_id, ["ata-Samsung_SSD_860_EVO_500GB_S3Z9NB0K123456", "wwn-0x5002538e40"]);
     let told: Vec<(&str, Option<String>, String)> =
-        sda.parts.iter().map(|part| (part.path.as_str(), part.content.words(), part.uses.join(", "))).collect();
+        sda.parts.iter().map(|part| (part.path.as_str(), part.content.describe(), part.uses.join(", "))).collect();
     assert_eq!(
         told,
         [
@@ -51,7 +51,7 @@ fn a_gpt_disk_is_read_with_its_content_and_free_space() {
     let gib = 1 << 30;
     assert_eq!(sda.gaps.len(), 2, "{:?}", sda.gaps);
     assert_eq!((sda.gaps[0].bytes, sda.gaps[0].last), (10 * gib, false));
-    assert_eq!((sda.room(), sda.next_number(), sda.partition_path(5).as_str()), (434_954 * MIB, 5, "/dev/sda5"));
+    assert_eq!((sda.free_bytes(), sda.next_number(), sda.partition_path(5).as_str()), (434_954 * MIB, 5, "/dev/sda5"));
 }
 
 #[test]
@@ -72,10 +72,10 @@ fn a_dos_table_with_logical_partitions_is_parsed() {
 fn a_usb_stick_without_a_table_differs_from_an_empty_disk() {
     let blocks = found();
     let stick = disk(&blocks, "sdb");
-    assert!(stick.removable && stick.gaps.is_empty() && stick.content.words().as_deref() == Some("vfat 'STICK'"));
+    assert!(stick.removable && stick.gaps.is_empty() && stick.content.describe().as_deref() == Some("vfat 'STICK'"));
     assert_eq!(stick.serial, "");
     let empty = disk(&blocks, "sdc");
-    assert_eq!((empty.table.as_str(), empty.content.kind.as_str(), empty.room()), ("", "", (1 << 30) - MIB));
+    assert_eq!((empty.table.as_str(), empty.content.kind.as_str(), empty.free_bytes()), ("", "", (1 << 30) - MIB));
     // lsblk does not report this disk's serial and model, but sysfs does.
     assert_eq!((empty.serial.as_str(), empty.model.as_str()), ("VB12", "VBOX HARDDISK"));
 }
@@ -93,7 +93,7 @@ fn a_logical_volume_is_a_volume() {
 fn without_tools_the_sizes_come_from_sysfs() {
     let without: String =
         BLOCKS.lines().filter(|line| !line.contains("\ttable\t")).flat_map(|line| [line, "\n"]).collect();
-    let blocks = parse(&[says(without)]);
+    let blocks = parse(&[succeeds(without)]);
     let sda = disk(&blocks, "sda");
     assert_eq!((sda.parts.len(), sda.table.as_str(), sda.gaps.len()), (3, "", 0));
     assert!(parse(&[]).disks.is_empty());

@@ -4,7 +4,7 @@ use super::*;
 use crate::node::{Transport as _, local::Local};
 
 /// The output of a node whose SBD is set up correctly; `node1` and `node2` have their slots.
-pub(crate) const SOUND: &str = "installed\nsetting SBD_DEVICE=/dev/sdz\nsetting SBD_WATCHDOG_DEV=/dev/watchdog\nsetting SBD_STARTMODE=always\nsetting SBD_OPTS=\n\
+pub(crate) const HEALTHY: &str = "installed\nsetting SBD_DEVICE=/dev/sdz\nsetting SBD_WATCHDOG_DEV=/dev/watchdog\nsetting SBD_STARTMODE=always\nsetting SBD_OPTS=\n\
 disk /dev/sdz\nheader ==Dumping header on disk /dev/sdz\nheader Header version     : 2.1\nheader UUID               : 11-22\n\
 header Timeout (watchdog) : 5\nheader Timeout (loop)     : 1\nheader Timeout (msgwait)  : 10\nheader ==Header on disk /dev/sdz is dumped\n\
 slot 0\tnode1\tclear\t\nslot 1\tnode2\tclear\tnode1\n\
@@ -18,10 +18,10 @@ pub(crate) fn said(text: &str) -> Result<Sbd, String> {
 #[test]
 fn the_hash_covers_only_what_determines_how_a_node_goes_down() {
     let of = |text: &str| said(text).unwrap().hash("i1");
-    let sound = of(SOUND).unwrap();
+    let sound = of(HEALTHY).unwrap();
     let changed = |from: &str, to: &str| {
-        assert!(SOUND.contains(from), "{from}");
-        of(&SOUND.replace(from, to)).unwrap() != sound
+        assert!(HEALTHY.contains(from), "{from}");
+        of(&HEALTHY.replace(from, to)).unwrap() != sound
     };
     for (from, to) in [
         ("UUID               : 11-22", "UUID               : 11-23"),
@@ -40,16 +40,16 @@ fn the_hash_covers_only_what_determines_how_a_node_goes_down() {
         assert!(!changed(from, to), "{from}");
     }
     // Pairs installed by earlier releases have SBD_DELAY_START disabled.
-    let delay = |value: &str| SOUND.replace("installed\n", &format!("installed\nsetting SBD_DELAY_START={value}\n"));
+    let delay = |value: &str| HEALTHY.replace("installed\n", &format!("installed\nsetting SBD_DELAY_START={value}\n"));
     assert_eq!(of(&delay("no")).unwrap(), of(&delay("yes")).unwrap());
-    let header = &SOUND[SOUND.find("header ==Dumping").unwrap()..SOUND.find("process").unwrap()];
+    let header = &HEALTHY[HEALTHY.find("header ==Dumping").unwrap()..HEALTHY.find("process").unwrap()];
     assert!(changed(header, "gone\n"), "a header that is gone is a change");
-    assert!(of(&SOUND.replace(header, "lost\n")).unwrap_err().contains("/dev/sdz can't be read"));
-    assert!(of(&SOUND.replace("installed\n", "installed\nunread\n")).unwrap_err().contains("/etc/default/sbd"));
-    assert_ne!(said(SOUND).unwrap().hash("i2").unwrap(), sound);
+    assert!(of(&HEALTHY.replace(header, "lost\n")).unwrap_err().contains("/dev/sdz can't be read"));
+    assert!(of(&HEALTHY.replace("installed\n", "installed\nunread\n")).unwrap_err().contains("/etc/default/sbd"));
+    assert_ne!(said(HEALTHY).unwrap().hash("i2").unwrap(), sound);
     // Output from an interrupted query is rejected.
-    assert!(said(SOUND.strip_suffix("end\n").unwrap()).is_err());
-    assert!(parse(&Output { code: Output::LATE, stdout: SOUND.into(), ..Output::default() }).is_err());
+    assert!(said(HEALTHY.strip_suffix("end\n").unwrap()).is_err());
+    assert!(parse(&Output { code: Output::TIMED_OUT, stdout: HEALTHY.into(), ..Output::default() }).is_err());
 }
 
 /// A fake `sbd` with the output of version 1.5. It reads the files `header` and `slots` instead of a disk.
@@ -75,7 +75,7 @@ fn here(folder: &Path, bin: &Path) -> Sbd {
     let root = format!("{}/", folder.display());
     let script = ["/etc/default/", "/proc/", "/sys/class/watchdog/"]
         .iter()
-        .fold(look().argv[2].clone(), |script, there| script.replace(there, &root));
+        .fold(query().argv[2].clone(), |script, there| script.replace(there, &root));
     let path = format!("PATH={}:/usr/sbin:/usr/bin:/sbin:/bin", bin.display());
     parse(&Local::new().exec(&Cmd::read(["env", path.as_str(), "/bin/sh", "-c", script.as_str()])).unwrap()).unwrap()
 }
@@ -104,7 +104,7 @@ fn the_script_distinguishes_a_failed_disk_from_a_missing_header() {
     assert_eq!(paths, ["/dev/a", "/dev/b c"]);
     assert_eq!((found.disks[1].field("UUID"), found.disks[1].field("Timeout (msgwait)")), (Some("11-22"), Some("10")));
     let slot = &found.disks[0].slots[0];
-    assert!(slot.waits() && !found.disks[0].slots[1].waits());
+    assert!(slot.blocks_start() && !found.disks[0].slots[1].blocks_start());
     assert_eq!((slot.node.as_str(), slot.message.as_str(), slot.from.as_str()), ("node1", "reset", "node2"));
     // The processes of SBD, and the files that the first one has open.
     std::fs::create_dir_all(at("77/fd")).unwrap();
@@ -120,11 +120,11 @@ fn the_script_distinguishes_a_failed_disk_from_a_missing_header() {
     assert_eq!((found.watched, found.held), (vec!["/dev/a".to_owned()], vec!["/dev/watchdog1".to_owned()]));
     // Without slots, the disk has failed. Without a header, the first bytes of the disk decide.
     std::fs::remove_file(at("slots")).unwrap();
-    assert_eq!(run().disks[0].header, Header::Lost);
+    assert_eq!(run().disks[0].header, Header::Unreadable);
     std::fs::remove_file(at("header")).unwrap();
-    assert_eq!(run().disks[0].header, Header::Lost);
+    assert_eq!(run().disks[0].header, Header::Unreadable);
     write("disk", "SBD_SBD_ and what this program can't read");
-    assert_eq!(run().disks[0].header, Header::Lost);
+    assert_eq!(run().disks[0].header, Header::Unreadable);
     std::fs::write(at("disk"), [0; 512]).unwrap();
-    assert_eq!(run().disks[0].header, Header::Gone);
+    assert_eq!(run().disks[0].header, Header::Missing);
 }

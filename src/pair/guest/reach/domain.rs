@@ -2,7 +2,7 @@
 
 use roxmltree::Node;
 
-use super::{OWN, is_word};
+use super::{PLACEHOLDER_PATH, is_word};
 
 const ALLOWED: &str = include_str!("allowed.txt");
 
@@ -35,7 +35,7 @@ impl Key {
         let matches = |pattern: &str| match pattern.strip_suffix('*') {
             Some("") => true,
             Some(folder) => value.strip_prefix(folder).is_some_and(is_word),
-            None => value == if pattern == "OWN" { OWN } else { pattern },
+            None => value == if pattern == "OWN" { PLACEHOLDER_PATH } else { pattern },
         };
         self.values.map_or_else(|| is_word(value), |values| values.split('|').any(matches))
     }

@@ -11,7 +11,7 @@ fn found(language: Language, text: &str) -> Vec<String> {
         *firmware = if text.contains("pflash") { Firmware::Uefi } else { Firmware::Bios };
         interfaces.push(Interface { bridge: "br0".to_owned(), mac: None, pci_bus: None });
     }
-    of_host(language, &Vm::new("web", source))
+    host_access_findings(language, &Vm::new("web", source))
 }
 
 fn domain(os: &str, devices: &str) -> Vec<String> {

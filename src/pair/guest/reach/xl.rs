@@ -2,7 +2,7 @@
 //!
 //! xl pastes many values into QEMU's options as they are, so a comma in a value can add an option that names a file.
 
-use super::{OWN, is_word};
+use super::{PLACEHOLDER_PATH, is_word};
 use crate::pair::guest::xl::{Assignments, target};
 use crate::pair::guest::{PYGRUB, listeners};
 
@@ -52,7 +52,7 @@ fn is_allowed(key: &str, value: &str, socket: &str) -> bool {
             let is_plain = |key: &str, value: &str| {
                 has("format vdev access devtype backendtype discard no-discard direct-io-safe", key) && is_word(value)
             };
-            [OWN, ""].contains(&target(value)) && all_options(options, is_plain)
+            [PLACEHOLDER_PATH, ""].contains(&target(value)) && all_options(options, is_plain)
         }
         "vif" => all_options(value, |key, value| match key {
             "script" => value == "vif-bridge",

@@ -70,7 +70,7 @@ pub(super) fn in_section(section: &str, objects: &str) -> Result<String> {
 ///
 /// # Errors
 /// When the objects are not well-formed XML.
-pub(super) fn top(section: &str, objects: &str) -> Result<Vec<(String, String)>> {
+pub(super) fn top_level_objects(section: &str, objects: &str) -> Result<Vec<(String, String)>> {
     let wanted = in_section(section, objects)?;
     let wanted = Document::parse(&wanted).context("the wanted objects are not well-formed XML")?;
     Ok(sections(wanted.root_element())
@@ -110,7 +110,7 @@ pub(super) fn compare(section: &str, objects: &str, live: &str) -> Result<Compar
         }
     }
     let same = if section == "configuration" { Some(configuration) } else { counterpart(root, Some(configuration)) };
-    Ok(Comparison { payload: written(root, same, 0), ..walk.found })
+    Ok(Comparison { payload: to_xml(root, same, 0), ..walk.found })
 }
 
 struct Walk<'w, 'live> {
@@ -123,37 +123,37 @@ impl Walk<'_, '_> {
     fn element(&mut self, wanted: Node<'_, '_>, live: Option<Node<'_, '_>>, owner: Node<'_, '_>) -> Result<()> {
         let owner = if wanted.attribute("id").is_some() { wanted } else { owner };
         let Some(live) = live else {
-            self.free(wanted, None)?;
+            self.require_unused_ids(wanted, None)?;
             self.note(owner);
-            self.lines('+', &written(wanted, None, 0));
+            self.lines('+', &to_xml(wanted, None, 0));
             return Ok(());
         };
-        if stale(wanted, live) {
-            self.free(wanted, Some(live))?;
+        if needs_replacement(wanted, live) {
+            self.require_unused_ids(wanted, Some(live))?;
             self.note(owner);
-            let mut xml = written(wanted, None, 0);
+            let mut xml = to_xml(wanted, None, 0);
             // Settings other than the agent's parameters are kept, such as a request that the device be stopped.
             if !wanted.children().any(|child| child.has_tag_name("meta_attributes")) {
                 let sets = live.children().filter(|child| child.has_tag_name("meta_attributes"));
-                let meta: String = sets.map(|set| written(set, None, 1)).collect();
+                let meta: String = sets.map(|set| to_xml(set, None, 1)).collect();
                 if let Some(end) = xml.rfind("</") {
                     xml.insert_str(end, &meta);
                 }
             }
-            self.lines('-', &written(live, None, 0));
+            self.lines('-', &to_xml(live, None, 0));
             self.lines('+', &xml);
             self.found.replaced.push(Replaced { id: owner.attribute("id").unwrap_or_default().to_owned(), xml });
             return Ok(());
         }
         let differs = wanted.attributes().filter(|attribute| attribute.name() != "id").any(|attribute| {
-            !is_left(wanted, attribute.name()) && live.attribute(attribute.name()) != Some(attribute.value())
+            !is_preserved(wanted, attribute.name()) && live.attribute(attribute.name()) != Some(attribute.value())
         });
         if differs {
             self.note(owner);
             self.lines('-', &tag(live, None));
             self.lines('+', &tag(wanted, Some(live)));
         }
-        for child in elements(wanted).filter(|child| !is_too_late(*child, Some(live))) {
+        for child in elements(wanted).filter(|child| !is_skipped_on_existing(*child, Some(live))) {
             self.element(child, counterpart(child, Some(live)), owner)?;
         }
         Ok(())
@@ -161,7 +161,7 @@ impl Walk<'_, '_> {
 
     /// Checks that the ids of a new element are not in use, except by the element that it replaces. The cluster would
     /// reject a duplicate id with no more explanation than "does not conform".
-    fn free(&self, wanted: Node<'_, '_>, replaces: Option<Node<'_, '_>>) -> Result<()> {
+    fn require_unused_ids(&self, wanted: Node<'_, '_>, replaces: Option<Node<'_, '_>>) -> Result<()> {
         for node in wanted.descendants().filter(Node::is_element) {
             let id = node.attribute("id").filter(|_| !node.has_tag_name("resource_ref"));
             let other = id.and_then(|id| self.known.get(id).map(|other| (id, other)));
@@ -188,14 +188,14 @@ impl Walk<'_, '_> {
     }
 }
 
-fn is_left(nvpair: Node<'_, '_>, attribute: &str) -> bool {
+fn is_preserved(nvpair: Node<'_, '_>, attribute: &str) -> bool {
     let name = nvpair.attribute("name").filter(|_| attribute == "value" && nvpair.has_tag_name("nvpair"));
     name.is_some_and(|name| name == LEFT_TO_THE_USER || ONLY_WHEN_NEW.contains(&name))
 }
 
 /// Whether `nvpair` is an [`ONLY_WHEN_NEW`] parameter that an existing resource lacks. `live` is the live set that the
 /// parameter would belong to.
-fn is_too_late(nvpair: Node<'_, '_>, live: Option<Node<'_, '_>>) -> bool {
+fn is_skipped_on_existing(nvpair: Node<'_, '_>, live: Option<Node<'_, '_>>) -> bool {
     nvpair.has_tag_name("nvpair")
         && nvpair.attribute("name").is_some_and(|name| ONLY_WHEN_NEW.contains(&name))
         && live.is_some()
@@ -204,7 +204,7 @@ fn is_too_late(nvpair: Node<'_, '_>, live: Option<Node<'_, '_>>) -> bool {
 
 /// Whether the live fencing device with this id has to be replaced, because it has a different agent or additional
 /// parameters.
-fn stale(wanted: Node<'_, '_>, live: Node<'_, '_>) -> bool {
+fn needs_replacement(wanted: Node<'_, '_>, live: Node<'_, '_>) -> bool {
     if !wanted.has_tag_name("primitive") || wanted.attribute("class") != Some("stonith") {
         return false;
     }
@@ -212,7 +212,7 @@ fn stale(wanted: Node<'_, '_>, live: Node<'_, '_>) -> bool {
     let is_limit = |id: &str| id.ends_with("-params-pcmk_reboot_timeout");
     let has_limit = wanted.descendants().any(|node| node.attribute("id").is_some_and(is_limit));
     let is_measured = |id: &str| id == fencing_delay::SET || id.ends_with(fencing_limit::SET) && !has_limit;
-    let is_kept = |id: &str| is_measured(id) || id.starts_with(quorum::CHANGES);
+    let is_kept = |id: &str| is_measured(id) || id.starts_with(quorum::CHANGE_ID_PREFIX);
     let parameters = |device: Node<'_, '_>| -> Vec<(String, String)> {
         let sets = device.children().filter(|child| child.has_tag_name("instance_attributes"));
         let sets = sets.filter(|set| !set.attribute("id").is_some_and(is_kept));
@@ -243,7 +243,7 @@ fn tag(node: Node<'_, '_>, live: Option<Node<'_, '_>>) -> String {
     let mut text = format!("<{}", node.tag_name().name());
     for attribute in node.attributes() {
         let value = match live {
-            Some(live) if attribute.name() == "id" || is_left(node, attribute.name()) => {
+            Some(live) if attribute.name() == "id" || is_preserved(node, attribute.name()) => {
                 live.attribute(attribute.name()).unwrap_or(attribute.value())
             }
             _ => attribute.value(),
@@ -255,12 +255,12 @@ fn tag(node: Node<'_, '_>, live: Option<Node<'_, '_>>) -> String {
 }
 
 /// Serializes an element as lines of XML. If `live` is given, the elements keep their ids from the live CIB.
-fn written(node: Node<'_, '_>, live: Option<Node<'_, '_>>, depth: usize) -> String {
+fn to_xml(node: Node<'_, '_>, live: Option<Node<'_, '_>>, depth: usize) -> String {
     let indent = "  ".repeat(depth);
     // A device that is replaced as a whole keeps none of the old ids.
-    let live = live.filter(|live| !stale(node, *live));
-    let inner = elements(node).filter(|child| !is_too_late(*child, live));
-    let inner: String = inner.map(|child| written(child, counterpart(child, live), depth + 1)).collect();
+    let live = live.filter(|live| !needs_replacement(node, *live));
+    let inner = elements(node).filter(|child| !is_skipped_on_existing(*child, live));
+    let inner: String = inner.map(|child| to_xml(child, counterpart(child, live), depth + 1)).collect();
     let end = if inner.is_empty() { String::new() } else { format!("{indent}</{}>\n", node.tag_name().name()) };
     format!("{indent}{}\n{inner}{end}", tag(node, live))
 }

@@ -5,12 +5,12 @@
 
 use crate::node::{Output, quote};
 use crate::pair::image::File;
-use crate::pair::image::Format::{Archive, Cd, Disk, Other, Packed};
+use crate::pair::image::Format::{Archive, Cd, Compressed, Disk, Other};
 use crate::plan::action::State;
 
 /// Parses the output of [`crate::pair::image::READ`] for `path` on the first node. Refuses a file that is missing or
 /// not a raw disk image.
-pub(in crate::plan::action) fn raw(output: &Output, path: &str) -> Result<File, State> {
+pub(in crate::plan::action) fn require_raw(output: &Output, path: &str) -> Result<File, State> {
     let file = File::parse(output).ok_or_else(|| {
         let next = "put it there, or name another one in the answers".to_owned();
         State::preflight(format!("there is no disk image {path} on the first node"), next)
@@ -45,7 +45,7 @@ fn complaint(file: &File, path: &str) -> Option<(String, String)> {
                 line(&["qemu-img", "convert", "-O", "raw", "-f", format, path, &raw])
             ),
         ),
-        Packed(name, words) => (
+        Compressed(name, words) => (
             format!("{path} ({size}) is compressed with {name}; a raw disk image is needed"),
             format!("{} > {}   # {then}", line(&[words, &[path]].concat()), quote::word(&raw)),
         ),

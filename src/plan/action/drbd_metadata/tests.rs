@@ -1,6 +1,6 @@
 use super::*;
 use crate::node::Output;
-use crate::plan::action::Memory;
+use crate::plan::action::JournalFacts;
 
 fn action(erase: &str) -> DrbdMetadata {
     DrbdMetadata {
@@ -20,21 +20,21 @@ fn probe(more: &str) -> String {
     )
 }
 
-fn with<T>(first: &str, second: &str, memory: &Memory, f: impl FnOnce(&ProbeOutputs<'_>) -> T) -> T {
+fn with<T>(first: &str, second: &str, memory: &JournalFacts, f: impl FnOnce(&ProbeOutputs<'_>) -> T) -> T {
     let out = [first, second].map(|text| [Output { stdout: text.into(), ..Output::default() }]);
     f(&ProbeOutputs { outputs: [&out[0], &out[1]], memory })
 }
 
 /// The second node's metadata already exists.
 fn judge(action: &DrbdMetadata, text: &str) -> State {
-    with(text, &(probe("made=2222222222222222\n") + "attached=r0\n"), &Memory::default(), |seen| {
-        action.judge(At::First, seen)
+    with(text, &(probe("made=2222222222222222\n") + "attached=r0\n"), &JournalFacts::default(), |seen| {
+        action.evaluate(At::First, seen)
     })
 }
 
-fn orders(action: &DrbdMetadata, text: &str) -> Vec<Order> {
-    with(text, &(probe("made=2222222222222222\n") + "attached=r0\n"), &Memory::default(), |seen| {
-        action.orders(At::First, seen).expect("orders")
+fn orders(action: &DrbdMetadata, text: &str) -> Vec<WriteCommand> {
+    with(text, &(probe("made=2222222222222222\n") + "attached=r0\n"), &JournalFacts::default(), |seen| {
+        action.writes(At::First, seen).expect("orders")
     })
 }
 
@@ -90,7 +90,7 @@ fn consent_that_names_another_existing_disk_does_not_count() {
     // The peer's disk with the same path: its name is known there but not here.
     let peer = probe("") + "head=zero\ntail=zero\nserial=C9\nlink=scsi-C9 ../../sda\n";
     for other in ["C9", "scsi-C9"] {
-        let state = with(&text, &peer, &Memory::default(), |seen| action(other).judge(At::First, seen));
+        let state = with(&text, &peer, &JournalFacts::default(), |seen| action(other).evaluate(At::First, seen));
         assert!(matches!(&state, State::Refused(r) if r.kind == RefusalKind::Consent), "{state:?}");
     }
 }
@@ -140,35 +140,35 @@ fn in_use_is_refused() {
 fn a_lost_record_is_written_again_and_nothing_is_erased() {
     let lost = probe("") + DRBD + "serial=A1\n";
     let peers = |more: &str| probe(&format!("made=2222222222222222\n{more}")) + "attached=r0\n";
-    let none = Memory::default();
-    let knows = Memory { drbd: [Some("895CB231B972C31A".to_owned()), None], ..Memory::default() };
+    let none = JournalFacts::default();
+    let knows = JournalFacts { drbd: [Some("895CB231B972C31A".to_owned()), None], ..JournalFacts::default() };
     for (peer, memory) in [(peers("peer=895cb231b972c31a\n"), &none), (peers(""), &knows)] {
         for erase in ["", "A1", "B7"] {
-            let state = with(&lost, &peer, memory, |seen| action(erase).judge(At::First, seen));
+            let state = with(&lost, &peer, memory, |seen| action(erase).evaluate(At::First, seen));
             assert!(
                 matches!(&state, State::Drift(c) if c.risk == Risk::None && c.summary.contains("record there was lost")),
                 "{state:?}"
             );
-            let orders = with(&lost, &peer, memory, |seen| action(erase).orders(At::First, seen)).expect("orders");
+            let orders = with(&lost, &peer, memory, |seen| action(erase).writes(At::First, seen)).expect("orders");
             let script = &orders[0].cmd.argv[2];
             assert!(!script.contains("wipefs -q -a") && !script.ends_with(CREATE), "{script}");
         }
     }
     // If neither the peer nor the state folder has the record, the consent to erase applies.
-    let state = with(&lost, &peers(""), &none, |seen| action("A1").judge(At::First, seen));
+    let state = with(&lost, &peers(""), &none, |seen| action("A1").evaluate(At::First, seen));
     assert!(matches!(&state, State::Drift(c) if c.risk == Risk::DestroysData), "{state:?}");
     // DRBD is attached to the device.
     let state =
-        with(&(probe("") + "attached=r0\n" + DRBD), &peers(""), &none, |seen| action("A1").judge(At::First, seen));
+        with(&(probe("") + "attached=r0\n" + DRBD), &peers(""), &none, |seen| action("A1").evaluate(At::First, seen));
     assert!(matches!(&state, State::Drift(c) if c.risk == Risk::None), "{state:?}");
 }
 
 #[test]
 fn this_clusters_data_is_never_covered_by_consent() {
-    let none = Memory::default();
+    let none = JournalFacts::default();
     let empty = probe("") + "head=zero\ntail=zero\nmiddle=zero\n";
     let label = probe("") + DRBD + "sig=0x2000,d8c8,xencluster,ocfs2\nserial=A1\n";
-    let state = with(&label, &empty, &none, |seen| action("A1").judge(At::First, seen));
+    let state = with(&label, &empty, &none, |seen| action("A1").evaluate(At::First, seen));
     assert!(
         matches!(&state, State::Refused(r) if r.kind == RefusalKind::Consent && r.what.contains("does not cover it")),
         "{state:?}"
@@ -179,7 +179,7 @@ fn this_clusters_data_is_never_covered_by_consent() {
     let other = "gi=5555555555555550:0000000000000000:6666666666666660:0000000000000000:1:1:0:0:0:0\n";
     let both = DrbdMetadata { erase: ["A1".into(), "A1".into()], ..action("") };
     for (a, b, refused) in [(gi, gi, true), (gi, older, true), (gi, other, false)] {
-        let state = with(&half(a), &half(b), &none, |seen| both.judge(At::First, seen));
+        let state = with(&half(a), &half(b), &none, |seen| both.evaluate(At::First, seen));
         assert_eq!(matches!(&state, State::Refused(r) if r.what.contains("mirror")), refused, "{state:?}");
     }
 }

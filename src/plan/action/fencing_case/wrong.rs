@@ -1,8 +1,8 @@
 //! Recognises fencing that switched off something other than the intended node.
 
-use super::Trial;
+use super::FencingTrial;
 use crate::node::At;
-use crate::pair::fencing::{Fields, Kept};
+use crate::pair::fencing::{FencingRecords, Fields};
 use crate::pair::refusal::{Refusal, RefusalKind};
 
 /// A fenced node goes down within seconds of the request. A node that still responds this many seconds after the
@@ -10,19 +10,24 @@ use crate::pair::refusal::{Refusal, RefusalKind};
 const GRACE: u64 = 120;
 /// The longest time in seconds that a fencing request may take. Used if the run was interrupted and the record lacks
 /// the real duration.
-const LONGEST: u64 = 900;
+const MAX_FENCING_SECONDS: u64 = 900;
 
 /// Fencing that was shown not to work is not tried again until an administrator has investigated.
 fn refused(what: String, next: String) -> Refusal {
     Refusal::new(RefusalKind::Failed, what, next)
 }
 
-impl Trial {
+impl FencingTrial {
     /// Detects that the node that requested the fencing was fenced itself.
-    pub(super) fn mixed_up(&self, victim: At, kept: &[Kept; 2], attempt: &Fields) -> Option<Refusal> {
+    pub(super) fn fencer_was_fenced(
+        &self,
+        victim: At,
+        kept: &[FencingRecords; 2],
+        attempt: &Fields,
+    ) -> Option<Refusal> {
         let boot = |at: At| kept[at].boot.as_str();
         let field = |key: &str| attempt.get(key).map_or("", String::as_str);
-        let (name, shooter) = (&self.victim, self.by());
+        let (name, shooter) = (&self.victim, self.fencer_name());
         // If fencing was recorded but never requested (the run was interrupted in between), or the device refused it,
         // the reboot had another cause.
         if field("ordered") != "yes" {
@@ -67,8 +72,14 @@ impl Trial {
 
     /// Detects that the cluster reported success although the victim still responds and was never down. `fenced`: when
     /// the victim was last fenced successfully, according to the cluster.
-    pub(super) fn ran_on(&self, victim: At, kept: &[Kept; 2], attempt: &Fields, fenced: &str) -> Option<Refusal> {
-        let (name, shooter) = (&self.victim, self.by());
+    pub(super) fn victim_kept_running(
+        &self,
+        victim: At,
+        kept: &[FencingRecords; 2],
+        attempt: &Fields,
+        fenced: &str,
+    ) -> Option<Refusal> {
+        let (name, shooter) = (&self.victim, self.fencer_name());
         let (victim, by) = (&kept[victim], &kept[victim.peer()]);
         let field = |key: &str| attempt.get(key).map_or("", String::as_str);
         let number = |key: &str| field(key).parse::<u64>().ok();
@@ -77,7 +88,7 @@ impl Trial {
         if !told || !same {
             return None;
         }
-        let since = by.uptime.checked_sub(number("uptime")? + number("seconds").unwrap_or(LONGEST))?;
+        let since = by.uptime.checked_sub(number("uptime")? + number("seconds").unwrap_or(MAX_FENCING_SECONDS))?;
         if since < GRACE {
             return None;
         }

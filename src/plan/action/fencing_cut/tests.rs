@@ -7,17 +7,17 @@ fn pair() -> Nodes {
 }
 
 fn cut() -> FencingCut {
-    FencingCut(Trial { links: vec!["10.0.0.2".to_owned(), String::new()], ..trial(false) })
+    FencingCut(FencingTrial { links: vec!["10.0.0.2".to_owned(), String::new()], ..trial(false) })
 }
 
 fn judged(nodes: &Nodes) -> State {
-    nodes.with(|seen| cut().judge(At::First, seen))
+    nodes.with(|seen| cut().evaluate(At::First, seen))
 }
 
 /// The pair after the commands that cut the link.
 fn ordered() -> Nodes {
     let mut nodes = pair();
-    let orders = nodes.with(|seen| cut().orders(At::First, seen)).unwrap();
+    let orders = nodes.with(|seen| cut().writes(At::First, seen)).unwrap();
     assert_eq!(orders.iter().map(|order| order.at).collect::<Vec<_>>(), [At::First, At::Second, At::First]);
     let words = &orders[2].cmd.argv[4..];
     assert_eq!((words[0].as_str(), words[1].as_str(), words[5].as_str()), ("node2", "fencing-node2.trying", "node1"));
@@ -35,7 +35,7 @@ fn the_link_is_cut_once_every_fencing_device_runs() {
     assert!(nodes.crm_mon.contains(running));
     nodes.crm_mon = nodes.crm_mon.replace(running, &running.replace("Started", "Stopped"));
     assert!(matches!(judged(&nodes), State::Drift(_)), "{:?}", judged(&nodes));
-    let orders = nodes.with(|seen| cut().orders(At::First, seen)).unwrap();
+    let orders = nodes.with(|seen| cut().writes(At::First, seen)).unwrap();
     assert_eq!((orders.len(), orders[0].at), (4, At::First));
     assert!(orders[0].cmd.argv[2].contains("crm_resource --wait"), "{:?}", orders[0]);
     assert_eq!(orders[0].cmd.argv[4..], ["fence-null"]);
@@ -52,13 +52,13 @@ fn fencing_by_the_cluster_itself_needs_no_order() {
     let State::Drift(change) = judged(&nodes) else { panic!("{:?}", judged(&nodes)) };
     assert!(change.summary.starts_with("the cluster switched node2 off; wait"), "{}", change.summary);
     // A run that was killed here has no commands left to run, because the node was already fenced.
-    assert_eq!(nodes.with(|seen| cut().orders(At::First, seen)).unwrap().len(), 0);
+    assert_eq!(nodes.with(|seen| cut().writes(At::First, seen)).unwrap().len(), 0);
     nodes.mounts = Nodes::new().mounts;
     assert_eq!((judged(&nodes), nodes.shot()), (State::Satisfied, State::Satisfied));
     nodes.kept[0].push_str("fencing-node2.trying seconds=27\n");
     let State::Drift(change) = nodes.proof() else { panic!("{:?}", nodes.proof()) };
     assert!(change.summary.contains("method ipmi, with the cluster link cut, 27 s"), "{}", change.summary);
-    let orders = nodes.with(|seen| proof(false).orders(At::First, seen)).unwrap();
+    let orders = nodes.with(|seen| proof(false).writes(At::First, seen)).unwrap();
     nodes.keep(&orders);
     assert_eq!((judged(&nodes), nodes.shot(), nodes.proof()), (State::Satisfied, State::Satisfied, State::Satisfied));
     // Like any proof, this proof becomes invalid when the configuration changes.
@@ -79,7 +79,7 @@ fn where_the_other_node_was_quicker_it_is_left_to_an_order() {
     assert!(matches!(nodes.shot(), State::Drift(_)), "{:?}", nodes.shot());
     assert!(matches!(nodes.proof(), State::Unknown(_)));
     // The node is then fenced by an explicit request, as if nothing had been tried, and the link is not cut again.
-    let orders = nodes.with(|seen| shot().orders(At::First, seen)).unwrap();
+    let orders = nodes.with(|seen| shot().writes(At::First, seen)).unwrap();
     nodes.keep(&orders);
     assert_eq!(judged(&nodes), State::Satisfied);
     assert!(matches!(nodes.shot(), State::Drift(_)));
@@ -100,8 +100,8 @@ fn two_nodes_that_switched_each_other_off_are_reported() {
 
 #[test]
 fn it_is_skipped_where_it_is_not_possible() {
-    let over = |cut: FencingCut, nodes: &Nodes| nodes.with(|seen| cut.judge(At::First, seen)) == State::Satisfied;
-    assert!(over(FencingCut(Trial { method: "ssh".to_owned(), ..trial(false) }), &pair()));
+    let over = |cut: FencingCut, nodes: &Nodes| nodes.with(|seen| cut.evaluate(At::First, seen)) == State::Satisfied;
+    assert!(over(FencingCut(FencingTrial { method: "ssh".to_owned(), ..trial(false) }), &pair()));
     assert!(over(FencingCut(trial(true)), &pair()));
     // A VM runs on the node that should win, but that node may lose.
     assert!(over(cut(), &Nodes::new()));
@@ -112,7 +112,7 @@ fn it_is_skipped_where_it_is_not_possible() {
     nodes = pair();
     nodes.drbd[0] = nodes.drbd[0].replace("UpToDate/UpToDate", "UpToDate/Inconsistent");
     assert!(matches!(judged(&nodes), State::Unknown(_)));
-    assert!(nodes.with(|seen| cut().orders(At::First, seen)).is_err());
+    assert!(nodes.with(|seen| cut().writes(At::First, seen)).is_err());
 }
 
 /// Runs the real script on this machine, with a fake `stonith_admin` whose history either gains an event or does not.

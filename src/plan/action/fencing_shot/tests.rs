@@ -63,15 +63,15 @@ impl Nodes {
     }
 
     pub(in crate::plan::action) fn shot(&self) -> State {
-        self.with(|seen| shot().judge(At::First, seen))
+        self.with(|seen| shot().evaluate(At::First, seen))
     }
 
     pub(in crate::plan::action) fn proof(&self) -> State {
-        self.with(|seen| proof(false).judge(At::First, seen))
+        self.with(|seen| proof(false).evaluate(At::First, seen))
     }
 
     /// Applies the write commands that store records, as the nodes would.
-    pub(in crate::plan::action) fn keep(&mut self, orders: &[Order]) {
+    pub(in crate::plan::action) fn keep(&mut self, orders: &[WriteCommand]) {
         for order in orders.iter().filter(|order| order.cmd.argv.len() == 7) {
             let [name, text, instead] = &order.cmd.argv[4..] else { panic!() };
             let kept = &mut self.kept[order.at];
@@ -85,8 +85,8 @@ impl Nodes {
     }
 }
 
-pub(in crate::plan::action) fn trial(skip: bool) -> Trial {
-    Trial {
+pub(in crate::plan::action) fn trial(skip: bool) -> FencingTrial {
+    FencingTrial {
         nodes: ["node1".to_owned(), "node2".to_owned()],
         victim: "node2".to_owned(),
         links: Vec::new(),
@@ -126,7 +126,7 @@ fn a_proof_belongs_to_the_machine_that_was_switched_off() {
 /// The pair after the fencing commands were generated, before they have had any effect.
 fn ordered() -> Nodes {
     let mut nodes = Nodes::new();
-    let orders = nodes.with(|seen| shot().orders(At::First, seen)).unwrap();
+    let orders = nodes.with(|seen| shot().writes(At::First, seen)).unwrap();
     assert_eq!(orders.iter().map(|order| order.at).collect::<Vec<_>>(), [At::First, At::Second, At::First]);
     assert!(orders[2].cmd.argv[2].contains("stonith_admin --reboot \"$1\"") && orders[2].cmd.argv[4] == "node2");
     nodes.keep(&orders);
@@ -143,8 +143,8 @@ fn fencing_devices_that_the_cluster_starts_by_itself_are_waited_for() {
     for word in ["Starting", "Stopped"] {
         nodes.crm_mon = running.clone();
         nodes.crm_mon.replace_range(role..role + 14, &format!("role=\"{word}\""));
-        assert!(matches!(nodes.with(|seen| shot().judge(At::First, seen)), State::Drift(_)), "{word}");
-        let orders = nodes.with(|seen| shot().orders(At::First, seen)).unwrap();
+        assert!(matches!(nodes.with(|seen| shot().evaluate(At::First, seen)), State::Drift(_)), "{word}");
+        let orders = nodes.with(|seen| shot().writes(At::First, seen)).unwrap();
         assert_eq!((orders.len(), orders[0].at), (4, At::First), "{word}");
         assert!(orders[0].cmd.argv[2].contains("crm_resource --wait"), "{:?}", orders[0]);
     }
@@ -152,7 +152,7 @@ fn fencing_devices_that_the_cluster_starts_by_itself_are_waited_for() {
     let blocked = nodes.crm_mon.find(r#"role="Stopped""#).unwrap();
     let flag = blocked + nodes.crm_mon[blocked..].find(r#"blocked="false""#).unwrap();
     nodes.crm_mon.replace_range(flag..flag + 15, r#"blocked="true""#);
-    assert!(matches!(nodes.with(|seen| shot().judge(At::First, seen)), State::Unknown(_)));
+    assert!(matches!(nodes.with(|seen| shot().evaluate(At::First, seen)), State::Unknown(_)));
 }
 
 /// Adds what the script records before it requests the fencing.
@@ -167,8 +167,8 @@ pub(in crate::plan::action) fn fenced(nodes: &mut Nodes) {
 
 #[test]
 fn the_sign_of_the_victims_return_is_its_mount() {
-    assert!(FencingShot(Trial { mount: String::new(), ..trial(false) }).sign().is_none());
-    let (at, sign) = shot().sign().unwrap();
+    assert!(FencingShot(FencingTrial { mount: String::new(), ..trial(false) }).readiness_probe().is_none());
+    let (at, sign) = shot().readiness_probe().unwrap();
     assert_eq!(at, At::Second);
     let there = |mount: &str, kind: &str| {
         let script = sign.argv[2].replace("ocfs2", kind);
@@ -199,7 +199,7 @@ fn from_the_first_check_to_the_record_on_both_nodes() {
         assert!(change.summary.contains(part), "{part}: {}", change.summary);
     }
     // A run that was killed here has no commands left to run, because the node was already fenced.
-    assert_eq!(nodes.with(|seen| shot().orders(At::First, seen)).unwrap().len(), 0);
+    assert_eq!(nodes.with(|seen| shot().writes(At::First, seen)).unwrap().len(), 0);
     (nodes.drbd, nodes.mounts) = (Nodes::new().drbd, Nodes::new().mounts);
     assert_eq!(nodes.shot(), State::Satisfied);
     nodes.kept[0].push_str("fencing-node2.trying seconds=24\n");
@@ -211,7 +211,7 @@ fn from_the_first_check_to_the_record_on_both_nodes() {
         "{}",
         change.summary
     );
-    let orders = nodes.with(|seen| proof(false).orders(At::First, seen)).unwrap();
+    let orders = nodes.with(|seen| proof(false).writes(At::First, seen)).unwrap();
     nodes.keep(&orders[..1]);
     assert!(matches!(nodes.proof(), State::Drift(_)), "only one has recorded it");
     nodes.keep(&orders);
@@ -239,8 +239,8 @@ fn the_wrong_machine_is_named() {
     assert!(refusal.what.contains("both were rebooted"), "{}", refusal.what);
     // Fencing that was shown not to work can't be skipped.
     let skipping = FencingShot(trial(true));
-    assert!(matches!(nodes.with(|seen| skipping.judge(At::First, seen)), State::Refused(_)));
-    assert!(matches!(nodes.with(|seen| proof(true).judge(At::First, seen)), State::Unknown(_)));
+    assert!(matches!(nodes.with(|seen| skipping.evaluate(At::First, seen)), State::Refused(_)));
+    assert!(matches!(nodes.with(|seen| proof(true).evaluate(At::First, seen)), State::Unknown(_)));
     // Reported before the cluster is back.
     nodes.cib = String::new();
     nodes.crm_mon = String::new();
@@ -272,7 +272,7 @@ fn a_victim_that_keeps_running_although_the_cluster_reported_success_is_reported
     assert!(matches!(nodes.proof(), State::Unknown(_)));
     // Fencing that was shown not to work can't be skipped.
     let skipping = FencingShot(trial(true));
-    assert!(matches!(nodes.with(|seen| skipping.judge(At::First, seen)), State::Refused(_)));
+    assert!(matches!(nodes.with(|seen| skipping.evaluate(At::First, seen)), State::Refused(_)));
     // A run that was killed before the fencing command returned has no record of its duration.
     let mut killed = nodes.clone();
     killed.kept[0] = killed.kept[0].replace("fencing-node2.trying seconds=20\n", "");
@@ -287,7 +287,7 @@ fn a_victim_that_keeps_running_although_the_cluster_reported_success_is_reported
     // Pacemaker stops on a node that is notified of its own fencing.
     nodes.crm_mon = String::new();
     told(&nodes);
-    let error = nodes.with(|seen| shot().orders(At::First, seen)).unwrap_err().to_string();
+    let error = nodes.with(|seen| shot().writes(At::First, seen)).unwrap_err().to_string();
     assert!(error.contains("switches some other machine"), "{error}");
 }
 
@@ -323,7 +323,7 @@ fn a_reboot_that_the_cluster_did_not_order_proves_nothing() {
     let mut nodes = Nodes::new();
     fenced(&mut nodes);
     nodes.boots[1] = "b1";
-    let orders = nodes.with(|seen| shot().orders(At::First, seen)).unwrap();
+    let orders = nodes.with(|seen| shot().writes(At::First, seen)).unwrap();
     nodes.keep(&orders);
     nodes.boots[1] = "b2";
     assert!(matches!(nodes.shot(), State::Drift(_)));
@@ -335,10 +335,12 @@ fn no_node_is_shot_while_the_pair_is_not_healthy_or_a_vm_would_die() {
     nodes.drbd[0] = DRBD.replace("UpToDate/UpToDate", "UpToDate/Inconsistent");
     let State::Unknown(why) = nodes.shot() else { panic!("{:?}", nodes.shot()) };
     assert!(why.contains("DRBD on node1 is Connected UpToDate/Inconsistent"), "{why}");
-    assert!(nodes.with(|seen| shot().orders(At::First, seen)).is_err());
+    assert!(nodes.with(|seen| shot().writes(At::First, seen)).is_err());
     // The VM of the sample runs on node1.
-    let other = FencingShot(Trial { victim: "node1".to_owned(), ..trial(false) });
-    let State::Refused(refusal) = Nodes::new().with(|seen| other.judge(At::First, seen)) else { panic!("not refused") };
+    let other = FencingShot(FencingTrial { victim: "node1".to_owned(), ..trial(false) });
+    let State::Refused(refusal) = Nodes::new().with(|seen| other.evaluate(At::First, seen)) else {
+        panic!("not refused")
+    };
     assert_eq!(refusal.kind, RefusalKind::Preflight);
     assert!(
         refusal.what.contains("b runs on node1") && refusal.next.contains("--ban --resource b --node node1"),
@@ -365,9 +367,9 @@ fn no_node_is_shot_while_the_pair_is_not_healthy_or_a_vm_would_die() {
 fn a_skipped_proof_is_recorded_on_both_nodes_and_valid_for_one_configuration() {
     let mut nodes = Nodes::new();
     let skipping = FencingShot(trial(true));
-    assert_eq!(nodes.with(|seen| skipping.judge(At::First, seen)), State::Satisfied);
-    assert!(matches!(nodes.with(|seen| proof(true).judge(At::First, seen)), State::Drift(_)));
-    let orders = nodes.with(|seen| proof(true).orders(At::First, seen)).unwrap();
+    assert_eq!(nodes.with(|seen| skipping.evaluate(At::First, seen)), State::Satisfied);
+    assert!(matches!(nodes.with(|seen| proof(true).evaluate(At::First, seen)), State::Drift(_)));
+    let orders = nodes.with(|seen| proof(true).writes(At::First, seen)).unwrap();
     nodes.keep(&orders);
     assert_eq!((nodes.shot(), nodes.proof()), (State::Satisfied, State::Satisfied));
     assert!(fencing::parse(&nodes.outputs(At::Second)[0]).skipped.is_some());
@@ -377,31 +379,31 @@ fn a_skipped_proof_is_recorded_on_both_nodes_and_valid_for_one_configuration() {
 
 #[test]
 fn a_proof_by_sbd_depends_on_its_settings_and_its_disk_too() {
-    use crate::pair::fencing::sbd::tests::SOUND;
+    use crate::pair::fencing::sbd::tests::HEALTHY;
     let mut nodes = Nodes::new();
     nodes.cib = CIB.replace("type=\"null\"", "type=\"external/sbd\"");
-    nodes.sbd = [SOUND.to_owned(), SOUND.to_owned()];
-    let orders = nodes.with(|seen| shot().orders(At::First, seen)).unwrap();
+    nodes.sbd = [HEALTHY.to_owned(), HEALTHY.to_owned()];
+    let orders = nodes.with(|seen| shot().writes(At::First, seen)).unwrap();
     nodes.keep(&orders);
     at_the_order(&mut nodes);
     fenced(&mut nodes);
     assert_eq!(nodes.shot(), State::Satisfied);
-    let orders = nodes.with(|seen| proof(false).orders(At::First, seen)).unwrap();
+    let orders = nodes.with(|seen| proof(false).writes(At::First, seen)).unwrap();
     nodes.keep(&orders);
     assert_eq!((nodes.shot(), nodes.proof()), (State::Satisfied, State::Satisfied));
     // An unreadable SBD disk is no reason to fence a node, and does not count as proved either.
-    nodes.sbd[1] = SOUND.replace("slot 0", "lost\nslot 0");
+    nodes.sbd[1] = HEALTHY.replace("slot 0", "lost\nslot 0");
     let State::Unknown(why) = nodes.shot() else { panic!("{:?}", nodes.shot()) };
     assert!(why.contains("are unknown: node2: /dev/sdz can't be read"), "{why}");
     assert!(matches!(nodes.proof(), State::Unknown(_)));
-    assert!(nodes.with(|seen| shot().orders(At::First, seen)).is_err());
+    assert!(nodes.with(|seen| shot().writes(At::First, seen)).is_err());
     nodes.sbd[1] = String::new();
     assert!(matches!(nodes.shot(), State::Unknown(_)));
     // Both nodes see a different msgwait on the disk.
-    nodes.sbd = [(); 2].map(|()| SOUND.replace("(msgwait)  : 10", "(msgwait)  : 30"));
+    nodes.sbd = [(); 2].map(|()| HEALTHY.replace("(msgwait)  : 10", "(msgwait)  : 30"));
     assert!(matches!(nodes.shot(), State::Drift(_)), "{:?}", nodes.shot());
     // An older record, which contains nothing about SBD, does not cover the SBD settings.
-    nodes.sbd = [(); 2].map(|()| SOUND.to_owned());
+    nodes.sbd = [(); 2].map(|()| HEALTHY.to_owned());
     let before = |kept: &String| {
         kept.lines().map(|line| line.split('+').next().unwrap_or_default().to_owned() + "\n").collect::<String>()
     };

@@ -9,14 +9,14 @@ const PUT_BACK: &str = include_str!("put_back.sh");
 const IS_BACK: &str = include_str!("is_back.sh");
 
 /// Restores what was at a path, or removes what hapair created there.
-pub fn put_back(path: &str) -> Command {
+pub fn restore_original(path: &str) -> Command {
     let key = backup_name(path);
     script(format!("restore what was at {path} before, or remove the file"), PUT_BACK, IS_BACK, [path, &key])
 }
 
 /// Restores what was at a path on the shared mount `guard`. Files that hapair newly created there stay, like the VMs'
 /// disks. Runs on both nodes: the node that wrote the file has the backup, and the other node has nothing to do.
-pub fn put_back_shared(path: &str, guard: &str) -> Command {
+pub fn restore_shared_original(path: &str, guard: &str) -> Command {
     let key = backup_name(path);
     script(format!("restore what was at {path} before"), PUT_BACK, IS_BACK, [path, &key, guard])
 }

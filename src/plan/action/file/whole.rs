@@ -12,7 +12,7 @@ use crate::plan::action::{RenderedFile, State};
 
 /// The wanted state of a file.
 #[derive(Debug, Clone)]
-pub struct Whole<'a> {
+pub struct WantedFile<'a> {
     /// Absolute path on the node.
     pub path: &'a str,
     pub bytes: Cow<'a, [u8]>,
@@ -35,12 +35,12 @@ pub fn octal(path: &str, mode: &str) -> Result<u32> {
         .with_context(|| format!("{path}: the mode {mode:?} is not an octal number such as \"0644\""))
 }
 
-/// The reads whose outputs [`Whole::judge`] takes.
+/// The reads whose outputs [`WantedFile::judge`] takes.
 pub fn reads(path: &str) -> [Cmd; 2] {
     [Cmd::read(["stat", "-c", "%a %U:%G %F", "--", path]), Cmd::read(["cat", "--", path])]
 }
 
-impl Whole<'_> {
+impl WantedFile<'_> {
     /// Compares the current file with the wanted one. The change includes a diff, unless the file is secret.
     pub fn judge(&self, stat: &Output, content: &Output) -> State {
         let path = self.path;

@@ -1,6 +1,6 @@
 use super::*;
 use crate::node::Output;
-use crate::plan::action::Memory;
+use crate::plan::action::JournalFacts;
 
 fn action() -> Filesystem {
     Filesystem {
@@ -30,13 +30,13 @@ fn with<T>(probe: &str, stats: &str, f: impl FnOnce(&ProbeOutputs<'_>) -> T) -> 
 }
 
 fn judge(probe: &str, stats: &str) -> State {
-    with(probe, stats, |seen| action().judge(At::First, seen))
+    with(probe, stats, |seen| action().evaluate(At::First, seen))
 }
 
 #[test]
 fn an_empty_device_gets_a_file_system() {
     assert!(matches!(judge(EMPTY, ""), State::Drift(_)));
-    let orders = with(EMPTY, "", |seen| action().orders(At::First, seen)).expect("orders");
+    let orders = with(EMPTY, "", |seen| action().writes(At::First, seen)).expect("orders");
     assert_eq!(orders.len(), 1);
     assert_eq!(orders[0].cmd.argv[9..], ["my-cluster", "mycluster", "o2cb", "2", "vmstore", ""]);
 }
@@ -87,18 +87,18 @@ fn others_are_refused() {
 
 const BACKING: &str = "=== backing\ndevice=/dev/sda3\nreal=/dev/sda3\ndisk=sda\nserial=A1\n";
 
-fn judge_both(erase: [&str; 2], first: &str, second: &str, memory: &Memory) -> State {
+fn judge_both(erase: [&str; 2], first: &str, second: &str, memory: &JournalFacts) -> State {
     let out = |s: &str| Output { stdout: s.into(), ..Output::default() };
     let a = [out(&format!("{PROBE}sig=0x438,1-2,home,ext4\nhead=data\ntail=zero\nmiddle=data\n")), out(first)];
     let b = [out("device=/dev/drbd0\nkind=block\nreal=/dev/drbd0\nsize=0\nhead=unreadable\n"), out(second)];
     let action = Filesystem { erase: erase.map(str::to_owned), ..action() };
-    action.judge(At::First, &ProbeOutputs { outputs: [&a, &b], memory })
+    action.evaluate(At::First, &ProbeOutputs { outputs: [&a, &b], memory })
 }
 
 #[test]
 fn consent_names_both_disks_and_is_used_once() {
     let other = BACKING.replace("A1", "B2");
-    let none = Memory::default();
+    let none = JournalFacts::default();
     let yes = judge_both(["A1", "B2"], BACKING, &other, &none);
     assert!(matches!(&yes, State::Drift(c) if c.risk == Risk::DestroysData && c.summary.contains("ext4")), "{yes:?}");
     for erase in [["", ""], ["A1", ""], ["", "B2"], ["A1", "A1"], ["B2", "A1"]] {
@@ -110,7 +110,7 @@ fn consent_names_both_disks_and_is_used_once() {
     assert!(matches!(&state, State::Refused(r) if r.what.contains("used up")), "{state:?}");
     for (first, memory) in [
         (format!("ocfs2-made=D8C87B55258A49E3B6F0CC283B591EE6\n{BACKING}"), none.clone()),
-        (BACKING.to_owned(), Memory { ocfs2: Some("D8".to_owned()), ..Memory::default() }),
+        (BACKING.to_owned(), JournalFacts { ocfs2: Some("D8".to_owned()), ..JournalFacts::default() }),
     ] {
         let state = judge_both(["A1", "B2"], &first, &other, &memory);
         assert!(

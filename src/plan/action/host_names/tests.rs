@@ -20,9 +20,9 @@ fn judge(look: &str, hosts: &str) -> (State, Vec<String>) {
 fn judge_with(look: &str, hosts: &str, owner: &str) -> (State, Vec<String>) {
     let outputs = [look, hosts, owner].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
     let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
-    let orders = names().orders(At::First, &seen).expect("orders");
+    let orders = names().writes(At::First, &seen).expect("orders");
     (
-        names().judge(At::First, &seen),
+        names().evaluate(At::First, &seen),
         orders.iter().map(|order| order.cmd.argv.get(4).unwrap_or(&order.cmd.argv[0]).clone()).collect(),
     )
 }
@@ -121,8 +121,8 @@ fn cloud_init_is_told_to_leave_the_file_alone() {
     let (state, orders) = owner("/etc/cloud/cloud.cfg.d/50-site.cfg", "true");
     let State::Drift(change) = state else { panic!("{state:?}") };
     assert!(change.summary.contains("manage_etc_hosts in /etc/cloud/cloud.cfg.d/50-site.cfg"), "{}", change.summary);
-    assert_eq!(orders, [OURS]);
-    assert_eq!(owner(OURS, "false").0, State::Satisfied);
+    assert_eq!(orders, [OVERRIDE_FILE]);
+    assert_eq!(owner(OVERRIDE_FILE, "false").0, State::Satisfied);
     // A setting that hapair can't override must not cause drift that never ends.
     assert_eq!(owner("/var/lib/cloud/instance/cloud-config.txt", "true").0, State::Satisfied);
 }
@@ -133,8 +133,8 @@ fn undo_removes_the_names_with_and_without_a_domain() {
     use crate::node::{Transport as _, local::Local};
     let folder = tempfile::tempdir().expect("a folder");
     let place = |script: &str| script.replace("/etc/", &format!("{}/", folder.path().display()));
-    let known = super::super::undoing::Known::default();
-    let undoing = Undoing { begun: true, cluster_stays: false, known: &known };
+    let known = super::super::undoing::UndoFacts::default();
+    let undoing = UndoContext { begun: true, cluster_stays: false, known: &known };
     let back = names().undo(At::First, &undoing).pop().expect("the lines");
     let file = folder.path().join("hosts");
     for line in ["10.0.0.1\tnode1", "10.0.0.1\tnode1.example.org node1"] {

@@ -4,7 +4,7 @@
 use super::tests::{NEW, import};
 use super::*;
 use crate::node::Output;
-use crate::plan::action::says;
+use crate::plan::action::output_of;
 
 const IMAGES: &str = r#"
 set -e
@@ -75,7 +75,7 @@ impl Folder {
 
     /// Runs the node's job. Returns its error message, and the data that QEMU read or that reached the guest's disk.
     fn copy(&self, import: &ImageImport, disk: &DiskSource) -> (String, Vec<u8>) {
-        let argv = import.order(disk).cmd.argv;
+        let argv = import.copy_command(disk).cmd.argv;
         let script = argv[5].replace("/var/lib/hapair", &self.path("notes")).replace("/run/udev", &self.path("udev"));
         let script =
             format!("PATH={}:$PATH\n{}", self.path("bin"), script.replace("/dev/nbd[0-9] /dev/nbd1[0-5]", "none"));
@@ -95,7 +95,7 @@ impl Folder {
 
 /// The result of the check that `install` and `vm add` make before anything is changed.
 fn planned(import: &ImageImport) -> Result<DiskSource, String> {
-    let node = [run(&import.reads(At::First)[0]), says(""), says(NEW)];
+    let node = [run(&import.reads(At::First)[0]), output_of(""), output_of(NEW)];
     import
         .disk(&ProbeOutputs { outputs: [&node, &node], ..ProbeOutputs::NOTHING })
         .map_err(|state| format!("{state:?}"))
@@ -108,7 +108,7 @@ fn an_image_that_names_other_files_is_refused_before_the_copy_and_again_on_the_n
         let allowed = |import| ImageImport { other_files: true, ..import };
         let is_plain = NAMING.contains(&name.as_str());
         let on_node = if is_plain { folder.on_node(&name) } else { allowed(folder.on_node(&name)) };
-        let file = File::parse(&run(&Reading::default().read(&on_node.source))).expect("a file");
+        let file = File::parse(&run(&ReadOptions::default().read(&on_node.source))).expect("a file");
         let disk = file.disk(&name).expect(&name);
         // The location of a compressed file or an OVA makes no difference, so one image is enough to test it.
         let uploaded = (is_plain || name.starts_with("backing")).then(|| allowed(folder.uploaded(&name)));

@@ -6,7 +6,7 @@ use crate::pair::refusal::{Refusal, RefusalKind};
 const FULL: u64 = 50 * 1024;
 
 /// Explains a failure from the exit code and the tails of stderr, stdout and df (`--- err`, `--- log`, `--- df`).
-pub(super) fn words(code: &str, run: &str) -> Refusal {
+pub(super) fn explain(code: &str, run: &str) -> Refusal {
     let part = |name: &str| -> Vec<&str> {
         let head = format!("--- {name}");
         run.lines().skip_while(|line| *line != head).skip(1).take_while(|line| !line.starts_with("--- ")).collect()
@@ -29,7 +29,7 @@ pub(super) fn words(code: &str, run: &str) -> Refusal {
     Refusal::new(RefusalKind::Failed, what, next)
 }
 
-type Words = Option<(String, String)>;
+type Explanation = Option<(String, String)>;
 
 fn with_tail(mut what: String, lines: &[&str]) -> String {
     for line in &lines[lines.len().saturating_sub(8)..] {
@@ -38,7 +38,7 @@ fn with_tail(mut what: String, lines: &[&str]) -> String {
     what
 }
 
-fn locked(err: &[&str], log: &[&str]) -> Words {
+fn locked(err: &[&str], log: &[&str]) -> Explanation {
     if !err.iter().any(|line| line.contains("Could not get lock") || line.contains("frontend lock")) {
         return None;
     }
@@ -53,7 +53,7 @@ fn locked(err: &[&str], log: &[&str]) -> Words {
     ))
 }
 
-fn space(err: &[&str], log: &[&str], df: &[&str]) -> Words {
+fn space(err: &[&str], log: &[&str], df: &[&str]) -> Explanation {
     let line = err
         .iter()
         .chain(log)
@@ -77,7 +77,7 @@ fn space(err: &[&str], log: &[&str], df: &[&str]) -> Words {
     Some((what, "free some space there, then continue: the interrupted install will be finished".to_owned()))
 }
 
-fn sources(err: &[&str]) -> Words {
+fn sources(err: &[&str]) -> Explanation {
     let mut failed: Vec<&str> = err
         .iter()
         .filter_map(|line| line.split("Failed to fetch ").nth(1).or_else(|| repository(line)))
@@ -130,7 +130,7 @@ fn repository<'a>(line: &&'a str) -> Option<&'a str> {
     complaint.then(|| line.trim_start_matches("E: ").trim_start_matches("W: "))
 }
 
-fn unknown(err: &[&str]) -> Words {
+fn unknown(err: &[&str]) -> Explanation {
     let names: Vec<&str> = err
         .iter()
         .filter_map(|line| {
@@ -146,7 +146,7 @@ fn unknown(err: &[&str]) -> Words {
     })
 }
 
-fn removes(err: &[&str], log: &[&str]) -> Words {
+fn removes(err: &[&str], log: &[&str]) -> Explanation {
     err.iter().find(|line| line.contains("remove is disabled"))?;
     let names: Vec<&str> = log
         .iter()
@@ -161,7 +161,7 @@ fn removes(err: &[&str], log: &[&str]) -> Words {
     ))
 }
 
-fn unmet(err: &[&str], log: &[&str]) -> Words {
+fn unmet(err: &[&str], log: &[&str]) -> Explanation {
     let broken = ["you have held broken packages", "Unmet dependencies", "have unmet dependencies"];
     if !err.iter().any(|line| broken.iter().any(|words| line.contains(words))) {
         return None;
@@ -174,7 +174,7 @@ fn unmet(err: &[&str], log: &[&str]) -> Words {
     ))
 }
 
-fn script(err: &[&str], log: &[&str]) -> Words {
+fn script(err: &[&str], log: &[&str]) -> Explanation {
     let name = err.iter().find_map(|line| line.strip_prefix("dpkg: error processing ")?.split_whitespace().nth(1))?;
     let lines = [&log[log.len().saturating_sub(6)..], err].concat();
     Some((
@@ -188,7 +188,7 @@ mod tests {
     use super::*;
 
     fn said(err: &str, log: &str, df: &str) -> (String, String) {
-        let refusal = words("100", &format!("run=ended 100\n--- err\n{err}\n--- log\n{log}\n--- df\n{df}\n"));
+        let refusal = explain("100", &format!("run=ended 100\n--- err\n{err}\n--- log\n{log}\n--- df\n{df}\n"));
         assert_eq!(refusal.kind, RefusalKind::Failed);
         (refusal.what, refusal.next)
     }

@@ -21,7 +21,7 @@ fn with<T>(first: &str, second: &str, f: impl FnOnce(&ProbeOutputs<'_>) -> T) ->
 }
 
 fn judge(action: &Partition, first: &str, second: &str) -> State {
-    with(first, second, |seen| action.judge(At::First, seen))
+    with(first, second, |seen| action.evaluate(At::First, seen))
 }
 
 fn there(size: u64) -> String {
@@ -74,13 +74,13 @@ fn made_as_large_as_the_smaller_disk_allows() {
     assert!(
         matches!(judge(&a, &small, &large), State::Drift(c) if c.summary == "create /dev/sda3 with 3.4 GiB on node1; create /dev/sda3 with 3.4 GiB on node2")
     );
-    let orders = with(&small, &large, |seen| a.orders(At::First, seen)).expect("orders");
+    let orders = with(&small, &large, |seen| a.writes(At::First, seen)).expect("orders");
     assert_eq!(orders.len(), 2);
     // 3583 MiB after sector 13633536.
     assert_eq!(orders[0].cmd.argv[5..], ["/dev/sda3", "/dev/sda", "r0", "0", "3", "13633536", "7337984", "512", ""]);
     assert_eq!(orders[0].cmd.argv[5..], orders[1].cmd.argv[5..]);
     // If one partition exists, the other gets the same size.
-    let orders = with(&there(2 << 30), &large, |seen| a.orders(At::First, seen)).expect("orders");
+    let orders = with(&there(2 << 30), &large, |seen| a.writes(At::First, seen)).expect("orders");
     assert_eq!((orders.len(), orders[0].at, orders[0].cmd.argv[11].as_str()), (1, At::Second, "4194304"));
     // If that size does not fit, the new partition is as large as possible, which is reported.
     assert!(
@@ -192,7 +192,7 @@ fn in_the_table_but_not_seen() {
     assert!(
         matches!(judge(&a, &m, &there(2 << 30)), State::Drift(c) if c.summary == "make the kernel of node1 recognise /dev/sda3")
     );
-    let orders = with(&m, &there(2 << 30), |seen| a.orders(At::First, seen)).expect("orders");
+    let orders = with(&m, &there(2 << 30), |seen| a.writes(At::First, seen)).expect("orders");
     assert!(orders[0].cmd.argv[2].contains("partx") && !orders[0].cmd.argv[2].contains("--append"));
 }
 
@@ -201,7 +201,7 @@ fn gpt_keeps_its_last_sectors() {
     let gpt = missing(10 << 30, TWO)
         .replace("label: dos", "label: gpt")
         .replace("table=unit", "table=last-lba: 20971486\ntable=unit");
-    let orders = with(&gpt, &gpt, |seen| action("rest").orders(At::First, seen)).expect("orders");
+    let orders = with(&gpt, &gpt, |seen| action("rest").writes(At::First, seen)).expect("orders");
     let (start, size): (u64, u64) = (13_633_536, orders[0].cmd.argv[11].parse().expect("sectors"));
     assert!(start + size <= 20_971_487 && size % 2048 == 0);
 }

@@ -45,7 +45,7 @@ impl Run {
 
     fn at(&mut self, second: u64, event: &Event) {
         let said = self.model.apply(event, Duration::from_secs(second));
-        self.stays.extend(stays(&self.model, &said, self.width, self.style));
+        self.stays.extend(permanent_lines(&self.model, &said, self.width, self.style));
     }
 
     fn start(&mut self, second: u64, number: usize) {

@@ -4,8 +4,8 @@ use super::*;
 use crate::answers::{Answers, StaticAddress};
 use crate::pair::facts::disk::Volume;
 
-fn installed() -> Toys {
-    let mut toys = toys();
+fn installed() -> FakeMachines {
+    let mut toys = fake_machines();
     for (facts, cards) in toys.facts.iter_mut().zip([["eno1", "eno2"], ["enp1s0", "enp2s0"]]) {
         for (link, name) in facts.links.iter_mut().zip(cards) {
             (link.name, link.kind) = (name.to_owned(), "ethernet".to_owned());
@@ -23,7 +23,7 @@ fn installed() -> Toys {
     toys
 }
 
-fn answers(own: &[(&'static str, Act)], last: &[(&'static str, Act)]) -> (Answers, Draft, Person) {
+fn answers(own: &[(&'static str, Act)], last: &[(&'static str, Act)]) -> (Answers, Draft, ScriptedUser) {
     let logins = [("nodes[0].ssh", Say("root@10.1.0.1")), ("nodes[1].ssh", Say("root@10.1.0.2"))];
     let mut person = script(&[&logins, own, &IPMI, last]);
     let draft = run("", &mut installed(), &mut person).unwrap();
@@ -80,13 +80,13 @@ fn the_secrets_of_alerts_and_backups_stay_out_of_the_answers() {
 fn the_secrets_of_backups_are_kept_where_the_passwords_of_the_bmcs_are() {
     let keep = [("@keep", Say("in the answers file"))];
     let last = [("@backup", Say("folder")), ("backup.repository", Say("/srv/b")), ("backup.password", Say("token"))];
-    let draft = run("", &mut toys(), &mut script(&[&BOTH, &IPMI[..2], &keep, &IPMI[2..], &last])).unwrap();
+    let draft = run("", &mut fake_machines(), &mut script(&[&BOTH, &IPMI[..2], &keep, &IPMI[2..], &last])).unwrap();
     assert!(draft.get("backup.password").as_deref() == Some("token") && draft.files.is_empty());
 }
 
 #[test]
 fn an_array_is_named_by_its_uuid() {
-    let mut toys = toys();
+    let mut toys = fake_machines();
     let by_id = ["md-name-left:0", "md-uuid-1a:2b"].map(str::to_owned).to_vec();
     let (path, kind) = ("/dev/md0".to_owned(), "raid1".to_owned());
     toys.facts[0].volumes = vec![Volume { path, kind, bytes: 1 << 40, by_id, ..Volume::default() }];
@@ -127,11 +127,14 @@ fn a_second_machine_that_comes_later_needs_only_its_name_and_address() {
     let own =
         [("nodes[0].ssh", Say("root@10.1.0.1")), ("nodes[1].ssh", Say("later")), ("nodes[1].address", Say("10.1.0.2"))];
     let mut person = script(&[&own, &[("vms[0].image", Say("demo guest"))]]);
-    let draft = run("", &mut toys(), &mut person).unwrap();
+    let draft = run("", &mut fake_machines(), &mut person).unwrap();
     assert!(draft.resolved().unwrap().answers.is_single() && !draft.has("fencing") && !draft.has("nodes[1].device"));
 
     // When the second machine joins, the wizard asks the remaining questions.
     let mut person = script(&[&[("nodes[1].ssh", Say("root@10.1.0.2"))], &IPMI]);
     let text = draft.text().replace("later: true", "later: false");
-    assert_eq!(run(&text, &mut toys(), &mut person).unwrap().resolved().unwrap().answers.fencing.method.name(), "ipmi");
+    assert_eq!(
+        run(&text, &mut fake_machines(), &mut person).unwrap().resolved().unwrap().answers.fencing.method.name(),
+        "ipmi"
+    );
 }

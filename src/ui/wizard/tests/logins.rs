@@ -13,21 +13,21 @@ fn a_key_reaches_root_through_an_ordinary_user() {
         (false, false, [root.clone(), ("@through", Say("admin"))], "admin@a:22 Root", "root@a:22"),
         (false, false, [root, ("@through", Say("root"))], "root@a:22 Own", "root@a:22"),
     ] {
-        let mut machines = Toys { sudo, lets_in, ..toys() };
+        let mut machines = FakeMachines { sudo, lets_in, ..fake_machines() };
         let draft = run("", &mut machines, &mut script(&[&first, &BOTH[1..], &IPMI])).unwrap();
         assert_eq!((machines.copied.concat().as_str(), draft.get("nodes[0].ssh").as_deref()), (copied, Some(login)));
         assert_eq!(draft.get("nodes[0].login_user").as_deref(), copied.ends_with("Root").then_some("admin"));
     }
     for no in [Esc, Say("No")] {
-        let mut locked = Toys { lets_in: false, ..toys() };
+        let mut locked = FakeMachines { lets_in: false, ..fake_machines() };
         assert!(
-            run("", &mut locked, &mut Person::new(&[admin.clone(), ("@root_key", no), ("nodes[0].ssh", CtrlC)]))
+            run("", &mut locked, &mut ScriptedUser::new(&[admin.clone(), ("@root_key", no), ("nodes[0].ssh", CtrlC)]))
                 .is_err()
         );
         assert!(locked.copied.is_empty());
     }
-    let mut person = Person::new(&[("nodes[0].ssh", Say("root@nobody")), ("nodes[0].ssh", CtrlC)]);
-    assert!(run("", &mut toys(), &mut person).is_err());
+    let mut person = ScriptedUser::new(&[("nodes[0].ssh", Say("root@nobody")), ("nodes[0].ssh", CtrlC)]);
+    assert!(run("", &mut fake_machines(), &mut person).is_err());
     assert!(person.said.iter().any(|text| text.contains("no SSH server at nobody")));
 }
 
@@ -43,7 +43,8 @@ fn a_bmc_without_ipmi_gets_the_agent_for_redfish() {
         ("fencing.right.password", Say("two")),
     ];
     for is_trusted in [true, false] {
-        let mut machines = Toys { bmc: machines::Protocol::Redfish, trusts_bmcs: is_trusted, ..toys() };
+        let mut machines =
+            FakeMachines { bmc: machines::Protocol::Redfish, trusts_bmcs: is_trusted, ..fake_machines() };
         let draft = run("", &mut machines, &mut script(&[&BOTH, redfish, &IPMI[6..]])).unwrap();
         assert!(draft.resolved().is_ok() && !draft.has("fencing.left.address"), "{}", draft.text());
         let values = ["agent", "left.ip", "right.username"].map(|key| draft.get(&format!("fencing.{key}")).unwrap());

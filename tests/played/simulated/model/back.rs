@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use hapair::node::At;
 use hapair::node::Output;
-use hapair::node::scripted::{fails, says};
+use hapair::node::scripted::{fails, succeeds};
 
 use super::{Entry, Machine, World, cluster};
 
@@ -15,7 +15,7 @@ pub fn unmounted(machine: &Machine, words: &[&str]) -> bool {
 }
 
 /// Whether there is nothing to undo; `None` if the command is not an undo check.
-pub fn nothing(world: &World, at: At, words: &[&str]) -> Option<bool> {
+pub fn nothing_to_undo(world: &World, at: At, words: &[&str]) -> Option<bool> {
     let ["sh", "-c", script, "sh", args @ ..] = words else { return None };
     let machine = &world.machines[at];
     if script.contains("# Succeeds when there is nothing to take back at a path") {
@@ -73,11 +73,11 @@ pub fn apply(world: &mut World, at: At, words: &[&str]) -> Option<Output> {
     let machine = &mut world.machines[at];
     if words.starts_with(&["update-alternatives", "--remove"]) {
         machine.done.retain(|done| !done.starts_with("update-alternatives"));
-        return Some(says(""));
+        return Some(succeeds(""));
     }
     if words == ["systemctl", "stop", "o2cb"] {
         machine.done.remove("systemctl restart o2cb");
-        return Some(if machine.mounted { fails(1, "in use") } else { says("") });
+        return Some(if machine.mounted { fails(1, "in use") } else { succeeds("") });
     }
     let ["sh", "-c", script, "sh", args @ ..] = words else { return None };
     match *script {
@@ -143,12 +143,12 @@ pub fn apply(world: &mut World, at: At, words: &[&str]) -> Option<Output> {
         }
         _ => return None,
     }
-    Some(says(""))
+    Some(succeeds(""))
 }
 
 /// Restores a file. `shared` contains the files of the shared mount, if the path is on that mount.
 fn file(machine: &mut Machine, shared: Option<&mut BTreeMap<String, Entry>>, path: &str) -> Output {
-    let Some(before) = machine.before.get(path).cloned() else { return says("") };
+    let Some(before) = machine.before.get(path).cloned() else { return succeeds("") };
     let files = shared.unwrap_or(&mut machine.files);
     let is = files.get(path);
     if is != before.as_ref() && is.is_some_and(|is| machine.written.get(path) != Some(&is.bytes)) {
@@ -160,7 +160,7 @@ fn file(machine: &mut Machine, shared: Option<&mut BTreeMap<String, Entry>>, pat
     };
     machine.before.remove(path);
     machine.written.remove(path);
-    says("")
+    succeeds("")
 }
 
 /// Removes the lines of a file that contain one of these words.

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use hapair::node::scripted::{fails, says};
+use hapair::node::scripted::{fails, succeeds};
 use hapair::node::{At, Cmd, Output};
 use hapair::pair::cluster::NOT_CONNECTED;
 use roxmltree::{Document, Node};
@@ -20,7 +20,7 @@ pub fn query(world: &World, at: At) -> Output {
     if let Some(output) = silent(world, at) {
         return output;
     }
-    says(configuration(world))
+    succeeds(configuration(world))
 }
 
 fn configuration(world: &World) -> String {
@@ -45,13 +45,13 @@ pub fn change(world: &mut World, at: At, cmd: &Cmd) -> Output {
         assert_eq!(cmd.argv[3], format!("//primitive[@id='{id}']"), "it replaces itself");
         let old = world.cib.get_mut("resources").and_then(|all| all.iter_mut().find(|object| object_id(object) == id));
         *old.expect("what is replaced is there") = text[root.range()].to_owned();
-        return says("");
+        return succeeds("");
     }
     let section = cmd.argv.iter().skip_while(|word| *word != "-o").nth(1).unwrap();
     if cmd.argv[1] == "-D" {
         let id = root.attribute("id").unwrap();
         world.cib.entry(section.clone()).or_default().retain(|object| !object_id(object).eq(id));
-        return says("");
+        return succeeds("");
     }
     let sections: Vec<Node<'_, '_>> =
         if section == "configuration" { root.children().filter(Node::is_element).collect() } else { vec![root] };
@@ -65,7 +65,7 @@ pub fn change(world: &mut World, at: At, cmd: &Cmd) -> Output {
             }
         }
     }
-    says("")
+    succeeds("")
 }
 
 /// Merges like Pacemaker: whatever the change does not mention is kept. Equal objects produce equal text.
@@ -110,7 +110,7 @@ pub fn has(world: &World, id: &str) -> bool {
 }
 
 /// Whether the CIB has a resource.
-pub fn holds(world: &World, id: &str) -> bool {
+pub fn has_resource(world: &World, id: &str) -> bool {
     world.cib.get("resources").is_some_and(|all| all.iter().any(|object| object_id(object) == id))
 }
 
@@ -175,5 +175,5 @@ pub fn crm_mon(world: &World, at: At) -> Output {
         }
     }
     out.push_str("</resources></pacemaker-result>");
-    says(out)
+    succeeds(out)
 }

@@ -106,8 +106,8 @@ pub struct Model {
 
 /// Loads an answers file, with this state folder.
 pub fn setup(answers: &Path, state: &Path) -> Setup {
-    let places = GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() };
-    Setup::load(answers, places, Values::Resolve).unwrap()
+    let global_options = GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() };
+    Setup::load(answers, global_options, Values::Resolve).unwrap()
 }
 
 pub fn plan(setup: &Setup, secrets: &Secrets) -> Plan {

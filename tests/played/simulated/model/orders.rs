@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::{LazyLock, Mutex};
 
 use hapair::node::local::Local;
-use hapair::node::scripted::{fails, says};
+use hapair::node::scripted::{fails, succeeds};
 use hapair::node::{At, Cmd, Output, Transport as _};
 
 use super::{Entry, World, back, cluster, reads};
@@ -19,11 +19,11 @@ pub fn apply(world: &mut World, at: At, cmd: &Cmd, is_of_a_step: bool) -> Output
         ["sh", "-c", script, "sh", args @ ..] => script_of(world, at, cmd, script, args, is_of_a_step),
         ["hostname", name] => {
             world.machines[at].name = (*name).to_owned();
-            says("")
+            succeeds("")
         }
         ["modprobe", "drbd"] => {
             world.machines[at].module = true;
-            says("")
+            succeeds("")
         }
         ["update-grub"] => {
             let machine = &mut world.machines[at];
@@ -32,7 +32,7 @@ pub fn apply(world: &mut World, at: At, cmd: &Cmd, is_of_a_step: bool) -> Output
             machine.menu = format!(
                 "set default=\"Debian GNU/Linux, with Xen hypervisor\"\nmenuentry 'Debian GNU/Linux' --class os $menuentry_id_option 'simple' {{\n\tlinux /boot/vmlinuz\n}}\nmenuentry 'Debian GNU/Linux, with Xen hypervisor' --class xen $menuentry_id_option 'xen' {{\n\tmultiboot2 /boot/xen-4.17-amd64.gz placeholder {memory}\n}}\n"
             );
-            says("")
+            succeeds("")
         }
         ["systemctl", verb @ ("enable" | "disable" | "mask" | "unmask"), "--", unit]
         | ["systemctl", verb @ ("enable" | "disable" | "mask" | "unmask"), "--no-reload", "--", unit] => {
@@ -41,16 +41,16 @@ pub fn apply(world: &mut World, at: At, cmd: &Cmd, is_of_a_step: bool) -> Output
         ["systemd-run", .., "systemctl", "reboot"] => {
             world.reboots[at] += 1;
             world.machines[at].reboot();
-            says("")
+            succeeds("")
         }
         ["install", "-d", "-m", "0700", ..] => {
             world.machines[at].done.insert("ssh folder".to_owned());
-            says("")
+            succeeds("")
         }
         ["chmod", mode, path] => match world.machines[at].files.get_mut(*path) {
             Some(file) => {
                 file.mode = (*mode).to_owned();
-                says("")
+                succeeds("")
             }
             None => fails(1, "no such file"),
         },
@@ -58,7 +58,7 @@ pub fn apply(world: &mut World, at: At, cmd: &Cmd, is_of_a_step: bool) -> Output
         _ => {
             require_known(cmd, is_of_a_step);
             world.machines[at].done.insert(words.join(" "));
-            says("")
+            succeeds("")
         }
     }
 }
@@ -97,7 +97,7 @@ fn unit_verb(world: &mut World, at: At, verb: &str, unit: &str) -> Output {
         "start" => unit.active = true,
         _ => unit.active = false,
     }
-    says("")
+    succeeds("")
 }
 
 fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str], is_of_a_step: bool) -> Output {
@@ -116,28 +116,28 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str], 
     }
     if args.first() == Some(&"hapair-continue.service") {
         world.machines[me].continues = script.contains("systemctl enable");
-        return says("");
+        return succeeds("");
     }
     if args == ["fencing.bmcs"] {
         world.machines[me].records.insert(args[0].to_owned(), String::from_utf8_lossy(&cmd.stdin).into_owned());
-        return says("");
+        return succeeds("");
     }
     if script.contains("# $1 name, $2 text, $3 name of what it takes the place of") {
         let machine = &mut world.machines[me];
         machine.records.insert(args[0].to_owned(), args[1].to_owned());
         machine.records.remove(args[2]);
-        return says("");
+        return succeeds("");
     }
     if script.contains("the cluster link was cut for") {
         assert_eq!(args[6..], ["10.0.0.2", "udp"], "the peer's address on the one link there is");
-        return shoot(world, at, &args[..2]);
+        return fence_peer(world, at, &args[..2]);
     }
     if script.contains("stonith_admin --reboot") {
-        return shoot(world, at, args);
+        return fence_peer(world, at, args);
     }
     if script.contains("\"/var/lib/hapair/$1.new\"") {
         world.machines[me].records.insert(args[0].to_owned(), args[1].to_owned());
-        return says("");
+        return succeeds("");
     }
     if script.contains("the package install did not start") {
         for name in &args[2..] {
@@ -149,14 +149,14 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str], 
                 unit.masked = true;
             }
         }
-        return says("");
+        return succeeds("");
     }
     if script.starts_with("systemctl ") {
         return unit_verb(world, at, args[0], args[1]);
     }
     if script.contains("/etc/modules-load.d") {
         world.machines[me].put("/etc/modules-load.d/drbd.conf", b"drbd\n");
-        return says("");
+        return succeeds("");
     }
     // Like the real guard of destructive commands, require that the device is unchanged since it was checked.
     if script.contains("create-md") {
@@ -166,7 +166,7 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str], 
         world.create_md[me] += 1;
         world.machines[me].records.insert("drbd-r0.made".to_owned(), reads::MADE[me].to_owned());
         world.machines[me].metadata = true;
-        return says("");
+        return succeeds("");
     }
     if script.contains("mkfs.ocfs2") {
         if args[0] != reads::probe_drbd(world, at).trim_end() {
@@ -175,7 +175,7 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str], 
         world.mkfs += 1;
         world.machines[me].records.insert("ocfs2-r0.made".to_owned(), "AA".to_owned());
         world.ocfs2 = Some(args[5].to_owned());
-        return says("");
+        return succeeds("");
     }
     if script.contains("drbdadm adjust") {
         let machine = &mut world.machines[me];
@@ -184,10 +184,10 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str], 
         }
         machine.up = true;
         machine.adjusted = machine.drbd_files();
-        return says("");
+        return succeeds("");
     }
     if script.contains("c-plan-ahead") {
-        return says("");
+        return succeeds("");
     }
     if script.contains("not Inconsistent/Inconsistent") {
         if world.synced {
@@ -198,14 +198,14 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str], 
             world.synced = true;
             world.machines[me].primary = script.contains("primary --force");
         }
-        return says("");
+        return succeeds("");
     }
     if script.contains("exec drbdadm primary") {
         if !world.synced {
             return fails(1, "not UpToDate");
         }
         world.machines[me].primary = true;
-        return says("");
+        return succeeds("");
     }
     if script.contains("exec mount -t") {
         let machine = &mut world.machines[me];
@@ -213,7 +213,7 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str], 
             return fails(32, "wrong fs type, or mounted already");
         }
         machine.mounted = true;
-        return says("");
+        return succeeds("");
     }
     if script.contains(".hapair-$2.new") {
         let bytes = format!("{} word", args[1]).into_bytes();
@@ -222,23 +222,23 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str], 
     if script.contains("ssh-keygen -q -t ") {
         world.machines[me].key = true;
         world.machines[me].done.insert("ssh folder".to_owned());
-        return says("");
+        return succeeds("");
     }
     if script.contains("crm_simulate") {
-        return says("");
+        return succeeds("");
     }
     if script.contains("Corosync did not take its new key") {
         assert!(cluster::has(world, "hapair-new-key"), "the cluster may act while its key changes");
         let [first, second] = world.machines.each_ref().map(|machine| machine.text("/etc/corosync/authkey"));
         assert!(first == second, "a daemon takes the new key before the other node has it");
         world.machines[me].take_key();
-        return says("");
+        return succeeds("");
     }
     require_known(cmd, is_of_a_step);
     world.machines[me].done.insert(cmd.argv.join(" "));
     // A command for the whole pair runs once, and both nodes see its effect.
     world.machines[at.peer()].done.insert(cmd.argv.join(" "));
-    says("")
+    succeeds("")
 }
 
 /// The result of a node's editing program on a file. The program really runs on the host, and the result is cached.
@@ -268,7 +268,7 @@ fn share(world: &mut World, at: At, path: &str, bytes: Vec<u8>) -> Output {
     }
     let entry = Entry { bytes, mode: "0644".to_owned(), owner: "root:root".to_owned() };
     world.shared.insert(path.to_owned(), entry);
-    says("")
+    succeeds("")
 }
 
 /// `$1` path `$2` mode or keep `$3` owner `$4` size `$5` backup's name `$6` size of the old content `$7` shared mount.
@@ -303,17 +303,17 @@ fn write(world: &mut World, at: At, cmd: &Cmd, args: &[&str]) -> Output {
     }
     machine.written.insert((*path).to_owned(), bytes.clone());
     files.insert((*path).to_owned(), Entry { bytes, mode, owner });
-    says("")
+    succeeds("")
 }
 
 /// Fences the peer. The cluster then restores the peer's previous state.
-fn shoot(world: &mut World, at: At, args: &[&str]) -> Output {
+fn fence_peer(world: &mut World, at: At, args: &[&str]) -> Output {
     let [victim, file] = args else { return fails(2, "usage") };
     let peer = &mut world.machines[at.peer()];
     assert_eq!(peer.name, *victim, "who shoots itself");
     // The device is either the only one, or the first of several levels.
     let devices = [format!("fence-{victim}"), format!("fence-1-{victim}")];
-    assert!(devices.iter().any(|device| cluster::holds(world, device)), "no device for {victim}");
+    assert!(devices.iter().any(|device| cluster::has_resource(world, device)), "no device for {victim}");
     assert!(world.cib["resources"].iter().any(|object| object.contains("drbd-r0-clone")), "nothing brings it back");
     let peer = &mut world.machines[at.peer()];
     peer.boots += 1;
@@ -322,5 +322,5 @@ fn shoot(world: &mut World, at: At, args: &[&str]) -> Output {
     if let Some(note) = world.machines[at].records.get_mut(*file) {
         note.push_str("ordered=yes\nseconds=24\n");
     }
-    says("")
+    succeeds("")
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use hapair::node::scripted::{fails, says};
+use hapair::node::scripted::{fails, succeeds};
 use hapair::node::{At, Cmd, Output};
 use hapair::plan::action::Action;
 
@@ -25,7 +25,7 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
                     .unwrap_or_default()
                     .to_owned()
             };
-            says(format!(
+            succeeds(format!(
                 "uname={}\ngetent={}\ngetent={}\n{}",
                 machine.name,
                 resolve(&names.name),
@@ -34,9 +34,9 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
             ))
         }
         // Nothing else writes /etc/hosts there, and no probe ever fails.
-        (Action::HostNames(_), 2) | (Action::SshTrust(_), 1) | (Action::StaleProbes(_), _) => says(""),
+        (Action::HostNames(_), 2) | (Action::SshTrust(_), 1) | (Action::StaleProbes(_), _) => succeeds(""),
         // Report the program as installed, because copying it in each of thousands of runs would take too long.
-        (Action::OwnProgram(_), _) => says(format!("package {}\n", hapair::plan::action::own_program::BUILD)),
+        (Action::OwnProgram(_), _) => succeeds(format!("package {}\n", hapair::plan::action::own_program::BUILD)),
         (Action::Packages(_), _) => {
             let mut text = String::new();
             for name in &cmd.argv[4..] {
@@ -44,10 +44,10 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
                     let _ = writeln!(text, "{name} install ok installed");
                 }
             }
-            says(format!("{text}\n"))
+            succeeds(format!("{text}\n"))
         }
-        (Action::Partition(_) | Action::DrbdMetadata(_), _) => says(probe(world, at)),
-        (Action::Filesystem(_), 0) => says(probe_drbd(world, at)),
+        (Action::Partition(_) | Action::DrbdMetadata(_), _) => succeeds(probe(world, at)),
+        (Action::Filesystem(_), 0) => succeeds(probe_drbd(world, at)),
         (Action::NodeRecord(_), _) => {
             let mut text = String::new();
             for name in ["made", "peer"] {
@@ -58,31 +58,31 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
             if cmd.argv[4] == "ocfs2" && world.ocfs2.is_some() && machine.primary {
                 text.push_str("UUID: AA\n");
             }
-            says(text)
+            succeeds(text)
         }
         (Action::Filesystem(_), _) => match &world.ocfs2 {
-            Some(label) if machine.primary => says(format!(
+            Some(label) if machine.primary => succeeds(format!(
                 "\tLabel: {label}\n\tUUID: AA\n\tCluster stack: o2cb\n\tCluster name: ocfs2\n\tMax Node Slots: 2\n"
             )),
-            _ => says(""),
+            _ => succeeds(""),
         },
-        (Action::BootEntry(_), 0) | (Action::Reboot(_), 2) => says(machine.menu.clone()),
+        (Action::BootEntry(_), 0) | (Action::Reboot(_), 2) => succeeds(machine.menu.clone()),
         (Action::BootEntry(_), _) => fails(1, ""),
-        (Action::Reboot(_), 1) => says(if machine.xen { "xen\ncontrol_d\n" } else { "" }),
-        (Action::Reboot(_), _) => says(boot_id(world, at)),
+        (Action::Reboot(_), 1) => succeeds(if machine.xen { "xen\ncontrol_d\n" } else { "" }),
+        (Action::Reboot(_), _) => succeeds(boot_id(world, at)),
         (Action::KernelModule(_), _) => {
             let mut text = "release=6.1.0-56-amd64\nversion=8.4.11\n".to_owned();
             text.push_str(if machine.module { "loaded=yes\n" } else { "there=yes\n" });
             if machine.files.contains_key("/etc/modules-load.d/drbd.conf") {
                 text.push_str("boot=yes\n");
             }
-            says(text)
+            succeeds(text)
         }
         (Action::Command(command), _) => {
             let what = command.run.join(" ");
             // This check queries a daemon that may not be running yet, in which case there is nothing to do.
             if what.starts_with("corosync-cfgtool") || machine.done.contains(&what) {
-                return says("");
+                return succeeds("");
             }
             if command.unless[0] == "o2cb" && !machine.has("ocfs2-tools") {
                 return fails(127, "");
@@ -90,7 +90,7 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
             fails(1, "")
         }
         (Action::DrbdConnection(_) | Action::DrbdUnfence(_), 0) | (Action::DrbdSync(_) | Action::DrbdRole(_), _) => {
-            says(drbd(world, at))
+            succeeds(drbd(world, at))
         }
         (Action::DrbdConnection(connection), 1) => {
             let mut text = String::new();
@@ -103,10 +103,10 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
                     let _ = writeln!(text, "{sum:064x}  {path}");
                 }
             }
-            says(text)
+            succeeds(text)
         }
         (Action::DrbdConnection(_), _) => {
-            says(if machine.up && machine.adjusted != machine.drbd_files() { "drbdsetup\n" } else { "" })
+            succeeds(if machine.up && machine.adjusted != machine.drbd_files() { "drbdsetup\n" } else { "" })
         }
         (Action::Mount(mount), _) => {
             let mut text = String::new();
@@ -116,7 +116,7 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
             if machine.up {
                 text.push_str("block=yes\n");
             }
-            says(text)
+            succeeds(text)
         }
         (Action::CrossRead(cross), _) => {
             if !machine.mounted {
@@ -130,35 +130,35 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
                     said(name).map(|file| String::from_utf8_lossy(&file.bytes).into_owned()).unwrap_or_default()
                 })
                 .collect();
-            says(format!("{}\n", lines.join("\n")))
+            succeeds(format!("{}\n", lines.join("\n")))
         }
         (Action::SshKey(_), _) | (Action::SshTrust(_), 0) => {
             if machine.key {
-                says(format!("{}\n", public(at)))
+                succeeds(format!("{}\n", public(at)))
             } else {
                 fails(3, "")
             }
         }
-        (Action::SshTrust(_), 2) => says(format!("ssh-ed25519 HOSTKEY{} root@host\n", at.index())),
-        (Action::SshTrust(_), 3) if machine.done.contains("ssh folder") => says("700 root:root directory\n"),
-        (Action::SshTrust(_), 3) => says("755 root:root directory\n"),
+        (Action::SshTrust(_), 2) => succeeds(format!("ssh-ed25519 HOSTKEY{} root@host\n", at.index())),
+        (Action::SshTrust(_), 3) if machine.done.contains("ssh folder") => succeeds("700 root:root directory\n"),
+        (Action::SshTrust(_), 3) => succeeds("755 root:root directory\n"),
         (Action::SshLogin(_), _) => {
             let there = world.machines[at.peer()].text("/root/.ssh/authorized_keys");
-            if there.contains(&public(at)) { says("") } else { fails(255, "Permission denied (publickey).") }
+            if there.contains(&public(at)) { succeeds("") } else { fails(255, "Permission denied (publickey).") }
         }
         (Action::Ring(_), _) => {
             let running = if machine.active("corosync.service") { "running\n" } else { "" };
             let resources = if world.cib.contains_key("resources") { "9\n" } else { "" };
-            says(format!("{running}{}{resources}", machine.text("/etc/corosync/corosync.conf")))
+            succeeds(format!("{running}{}{resources}", machine.text("/etc/corosync/corosync.conf")))
         }
         (Action::Service(service), _) => {
             let name =
                 if service.name.contains('.') { service.name.clone() } else { format!("{}.service", service.name) };
             if machine.packages.len() < 4 {
-                return says("LoadState=not-found\nActiveState=inactive\nUnitFileState=\n");
+                return succeeds("LoadState=not-found\nActiveState=inactive\nUnitFileState=\n");
             }
             let unit = machine.units.get(&name).cloned().unwrap_or_default();
-            says(format!(
+            succeeds(format!(
                 "LoadState={}\nActiveState={}\nUnitFileState={}\nWantedBy=\nRequiredBy=\n",
                 if unit.masked { "masked" } else { "loaded" },
                 if unit.active { "active" } else { "inactive" },
@@ -173,9 +173,9 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
         }
         (Action::FencingDevice(_), 1) => {
             let there = world.cib.get("resources").is_some_and(|all| all.concat().contains("class=\"stonith\""));
-            says(if there { "1 fence device found\n" } else { "0 fence devices found\n" })
+            succeeds(if there { "1 fence device found\n" } else { "0 fence devices found\n" })
         }
-        (Action::FencingLogin(_), _) => says(if machine.has("ipmitool") { "ok\n" } else { "missing\n" }),
+        (Action::FencingLogin(_), _) => succeeds(if machine.has("ipmitool") { "ok\n" } else { "missing\n" }),
         (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_) | Action::FencingIdentity(_), 0)
         | (Action::FencingDelay(_) | Action::FencingLimit(_), 1) => {
             let mut text = format!("boot {}uptime 1000\nnow 2026-11-23T00:00:00Z\n", boot_id(world, at));
@@ -184,10 +184,10 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
                     kept.lines().for_each(|line| _ = writeln!(text, "{name} {line}"));
                 }
             }
-            says(text)
+            succeeds(text)
         }
         (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_), 3) => {
-            says(if machine.mounted { "/dev/drbd0 /drbd0 ocfs2 rw 0 0\n" } else { "" })
+            succeeds(if machine.mounted { "/dev/drbd0 /drbd0 ocfs2 rw 0 0\n" } else { "" })
         }
         (Action::FencingCut(_) | Action::FencingShot(_), 5) => {
             let event = |(victim, when): (&String, &usize)| {
@@ -195,26 +195,28 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
                     "<fence_event status=\"success\" target=\"{victim}\" completed=\"2026-11-23 00:00:{when:02}Z\"/>"
                 )
             };
-            says(format!("<r>{}</r>", world.fenced.iter().map(event).collect::<String>()))
+            succeeds(format!("<r>{}</r>", world.fenced.iter().map(event).collect::<String>()))
         }
-        (Action::FencingIdentity(_), 2) => says(machine.records.get("fencing.bmcs").cloned().unwrap_or_default()),
+        (Action::FencingIdentity(_), 2) => succeeds(machine.records.get("fencing.bmcs").cloned().unwrap_or_default()),
         // These BMCs report no machine identity, unlike the BMCs of the full simulator.
         (Action::FencingIdentity(_), 3..) => fails(1, "Invalid command"),
         // No SBD: the methods of these answers have none.
-        (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_), 6) => says("end\n"),
+        (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_), 6) => succeeds("end\n"),
         (Action::SharedFile(_) | Action::VmConfig(_) | Action::DiskImage(_), 0) => {
             if machine.mounted {
-                says("")
+                succeeds("")
             } else {
                 fails(1, "")
             }
         }
-        (Action::Verify(_), 2) => says(if machine.mounted { "/dev/drbd0 /drbd0 ocfs2 rw,noatime 0 0\n" } else { "" }),
+        (Action::Verify(_), 2) => {
+            succeeds(if machine.mounted { "/dev/drbd0 /drbd0 ocfs2 rw,noatime 0 0\n" } else { "" })
+        }
         (Action::Verify(verify), 3) => {
             let here = at == At::First;
             let names: Vec<&str> =
-                verify.vms.iter().map(String::as_str).filter(|vm| here && cluster::holds(world, vm)).collect();
-            says(format!("Name ID Mem VCPUs State Time(s)\nDomain-0 0 1024 1 r 1\n{}\n", names.join(" 1 2 3\n")))
+                verify.vms.iter().map(String::as_str).filter(|vm| here && cluster::has_resource(world, vm)).collect();
+            succeeds(format!("Name ID Mem VCPUs State Time(s)\nDomain-0 0 1024 1 r 1\n{}\n", names.join(" 1 2 3\n")))
         }
         _ => other(world, at, cmd),
     }
@@ -231,29 +233,29 @@ pub fn other(world: &World, at: At, cmd: &Cmd) -> Output {
     if back::unmounted(machine, &words) {
         return fails(hapair::plan::action::file::before::NOT_MOUNTED, "");
     }
-    if let Some(nothing) = back::nothing(world, at, &words) {
-        return if nothing { says("") } else { fails(1, "") };
+    if let Some(nothing) = back::nothing_to_undo(world, at, &words) {
+        return if nothing { succeeds("") } else { fails(1, "") };
     }
     match words.as_slice() {
-        ["cat", "/proc/drbd"] => says(world.proc_drbd(at)),
-        ["cat", "/proc/sys/kernel/random/boot_id"] => says(boot_id(world, at)),
+        ["cat", "/proc/drbd"] => succeeds(world.proc_drbd(at)),
+        ["cat", "/proc/sys/kernel/random/boot_id"] => succeeds(boot_id(world, at)),
         ["cat", "--", path] | ["cat", path] => {
-            found(path).map_or_else(|| fails(1, ""), |file| says(file.bytes.clone()))
+            found(path).map_or_else(|| fails(1, ""), |file| succeeds(file.bytes.clone()))
         }
         ["stat", "-c", "%a %U:%G %F", "--", path] => match found(path) {
-            Some(file) => says(format!("{} {} regular file\n", file.mode.trim_start_matches('0'), file.owner)),
+            Some(file) => succeeds(format!("{} {} regular file\n", file.mode.trim_start_matches('0'), file.owner)),
             None => fails(1, ""),
         },
         ["cibadmin", "-Q", "-o", "configuration"] => cluster::query(world, at),
         ["pidof", "corosync"] => {
             if machine.active("corosync.service") {
-                says("4711\n")
+                succeeds("4711\n")
             } else {
                 fails(1, "")
             }
         }
         ["crm_mon", ..] => cluster::crm_mon(world, at),
-        ["crm_resource", "--wait", ..] => says(""),
+        ["crm_resource", "--wait", ..] => succeeds(""),
         ["sh", "-c", script, ..] if script.contains("pidof corosync pacemakerd") => {
             if world.running(at) {
                 cluster::crm_mon(world, at)
@@ -261,9 +263,9 @@ pub fn other(world: &World, at: At, cmd: &Cmd) -> Output {
                 fails(7, "")
             }
         }
-        [.., "hapair-continue.service"] if machine.continues => says(""),
+        [.., "hapair-continue.service"] if machine.continues => succeeds(""),
         [.., "hapair-continue.service"] => fails(1, ""),
-        ["sh", "-c", script, ..] if script.contains("cat /proc/drbd") => says(world.proc_drbd(at)),
+        ["sh", "-c", script, ..] if script.contains("cat /proc/drbd") => succeeds(world.proc_drbd(at)),
         _ => panic!("a read that this model does not know: {}", cmd.argv.join(" ")),
     }
 }

@@ -43,7 +43,7 @@ impl fmt::Display for Boot {
 
 /// What has been seen of the guest so far.
 #[derive(Debug, Default)]
-struct Seen {
+struct Observations {
     seconds: u64,
     has_agent: bool,
     console: String,
@@ -51,7 +51,7 @@ struct Seen {
     writes: u32,
 }
 
-impl Seen {
+impl Observations {
     fn answer(&self) -> Option<Boot> {
         let signs = [
             (self.has_agent, "its guest agent has started"),
@@ -109,7 +109,7 @@ impl XenConsole {
 pub(super) fn run(host: &Host, copy: &str, disk: &str, limit: u64, needs_agent: bool) -> Result<Boot> {
     let (began, console) = (Instant::now(), isolated::console(copy));
     let lost = || reader::drbd().devices.iter().filter(|it| it.peer_role == Role::Unknown).count();
-    let (mut seen, mut last, lost_before, mut xen) = (Seen::default(), writes(disk), lost(), None);
+    let (mut seen, mut last, lost_before, mut xen) = (Observations::default(), writes(disk), lost(), None);
     while seen.seconds < limit {
         for _ in 0..5 {
             std::thread::sleep(Duration::from_secs(1));
@@ -153,8 +153,8 @@ pub(super) fn run(host: &Host, copy: &str, disk: &str, limit: u64, needs_agent: 
 mod tests {
     use super::*;
 
-    fn writing(console: &str) -> Seen {
-        Seen { seconds: 300, has_agent: false, console: console.to_owned(), writes: 60 }
+    fn writing(console: &str) -> Observations {
+        Observations { seconds: 300, has_agent: false, console: console.to_owned(), writes: 60 }
     }
 
     #[test]
@@ -173,7 +173,7 @@ mod tests {
     #[test]
     fn an_agent_or_a_login_prompt_is_an_answer() {
         for seen in [
-            Seen { has_agent: true, ..Seen::default() },
+            Observations { has_agent: true, ..Observations::default() },
             writing("Debian 12\r\nweb login: "),
             writing("demo guest: tick 1"),
         ] {
@@ -184,6 +184,6 @@ mod tests {
     #[test]
     fn a_silent_agent_or_a_silent_disk_is_a_failure() {
         assert_eq!(writing("").without_answer(true), None);
-        assert_eq!(Seen { writes: 1, ..writing("") }.without_answer(false), None);
+        assert_eq!(Observations { writes: 1, ..writing("") }.without_answer(false), None);
     }
 }

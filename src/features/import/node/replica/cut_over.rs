@@ -26,9 +26,9 @@ use crate::plan::variables::TPM_VOLUME;
 impl Replica<'_> {
     pub(crate) fn cut_over(&mut self) -> Result<()> {
         let (source, id) = (self.source, self.guest.id.as_str());
-        let is_disabled = source.affirms("is_disabled", id)?;
+        let is_disabled = source.is_true("is_disabled", id)?;
         if self.is_running()? {
-            self.end_original(self.record.is_tracked && is_disabled)?;
+            self.stop_original(self.record.is_tracked && is_disabled)?;
         } else if !is_disabled {
             self.rehearse()?;
             self.record.is_tracked = false;
@@ -41,13 +41,13 @@ impl Replica<'_> {
 
     /// Prepares the original for its shutdown, and shuts it down. `is_resumed` is true if an earlier job has already
     /// prepared the guest, and may have requested the shutdown.
-    fn end_original(&mut self, is_resumed: bool) -> Result<()> {
+    fn stop_original(&mut self, is_resumed: bool) -> Result<()> {
         let (source, id) = (self.source, self.guest.id.as_str());
         if is_resumed {
             self.rehearse()?;
             return self.shut_down(true);
         }
-        if source.affirms("has_snapshots", id)? {
+        if source.is_true("has_snapshots", id)? {
             self.record.basis.clear();
         }
         self.record.is_tracked = false;
@@ -133,7 +133,7 @@ impl Replica<'_> {
                 "the original still runs after {limit} s, and is kept from starting again{}; shut it down from inside and repeat \
                  the command, or give up with --discard, which runs `{}` there",
                 if refusal.is_empty() { String::new() } else { format!(" ({refusal})") },
-                source.enabling(id)
+                source.enable_command(id)
             );
             // A repeated request may be refused merely because the first request is still in progress.
             if !refusal.is_empty() && !is_resumed && self.is_running()? {
@@ -149,8 +149,10 @@ impl Replica<'_> {
     fn release_original(&self, why: anyhow::Error) -> anyhow::Error {
         let (source, id) = (self.source, self.guest.id.as_str());
         if source.enable(id).is_err() {
-            return why
-                .context(format!("the original runs on, but can't start again before `{}`", source.enabling(id)));
+            return why.context(format!(
+                "the original runs on, but can't start again before `{}`",
+                source.enable_command(id)
+            ));
         }
         // If this fails, the next job removes the leftover tracker.
         let _ = Qemu::attach(source, self.guest).and_then(|qemu| qemu.untrack());
