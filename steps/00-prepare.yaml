@@ -2,15 +2,16 @@ id: prepare
 title: Repair what the installer has left unfit for a server
 section: Operating system
 why: |
-  Each item of `fix` in the answers allows one repair. `sources`: an installation from DVD leaves that DVD as a package
-  source, which apt can't read any more; its line becomes a comment, and Debian's own sources with their security updates
-  are added unless another one has Debian's packages. `clock`: without an NTP client the clocks drift apart; systemd-timesyncd is
-  started unless another client runs. `sleep`: a desktop suspends an idle machine, and its peer would then switch it
-  off. `watchdog`: not every watchdog's driver is loaded by itself; those that fit the hardware are tried, at each boot.
+  Each item of `fix` in the answers allows one repair. `sources`: an installation from DVD leaves the DVD as a package
+  source, which apt can no longer read. hapair comments that line out, and adds Debian's own sources with their security
+  updates, unless another source has Debian's packages. `clock`: without an NTP client the nodes' clocks drift apart, so
+  hapair starts systemd-timesyncd unless another client runs. `sleep`: a desktop environment suspends an idle node,
+  which its peer would then fence. `watchdog`: not every watchdog driver is loaded automatically, so the drivers that
+  fit the hardware are tried at each boot.
 tutorial: |
   The page begins with an installed system.
 trouble:
-  - "`no driver has given it a watchdog`: look for a setting in the firmware, often called WDT or TCO timer; `dmesg` says why a driver has given up."
+  - "`no driver has given it a watchdog`: look for a setting in the firmware, often called WDT or TCO timer; `dmesg` says why a driver failed."
 verify: "`apt-get update` succeeds; `timedatectl` shows `NTP service: active`; `systemctl is-enabled sleep.target` says masked; `wdctl` names the watchdog"
 when: { fix: set }
 takes: seconds
@@ -23,7 +24,7 @@ actions:
   - command:
       title: replace the installer's DVD by Debian's package sources
       run: [*sources, replace]
-      # Not a part of the script: `undo` asks this too, and may find the script of an earlier release.
+      # Separate from the script, because `undo` runs this check too, and may find the script of an earlier release.
       unless: [sh, -c, '[ -e /var/lib/hapair/sources-replaced ] && ! grep -qs "^[^#]*cdrom:" /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources']
       undo: [*sources, restore]
     when: { fix_sources: set }

@@ -2,18 +2,18 @@ id: addresses
 title: Give the network cards their static addresses, one node after the other
 section: Network configuration
 why: |
-  DRBD and Corosync are bound to their addresses, so a new lease from DHCP would cut the pair in two. And Debian's
-  installer leaves a second card without any address. hapair writes the addresses of `interfaces` to the node's own
-  /etc/network/interfaces, and keeps the name servers that DHCP had given. The node applies the change by itself, and
-  restores its old files unless a new SSH connection confirms it within two minutes. If it loses power meanwhile, it
-  restores them when it boots.
+  DRBD and Corosync are bound to their addresses, so a new address from DHCP would disconnect the nodes from each other.
+  Debian's installer also leaves a second network interface without an address. hapair writes the addresses of
+  `interfaces` to the node's /etc/network/interfaces, and keeps the name servers that DHCP had supplied. The node
+  applies the change itself, and restores its old files unless a new SSH connection confirms the change within two
+  minutes. If the node loses power meanwhile, it restores the old files when it boots.
 tutorial: |
-  The page begins with machines that have their addresses.
+  The page begins with machines whose addresses are already configured.
 warnings:
   - A card that had its address from DHCP is down for some seconds, and your own sessions through it end if the address changes.
 trouble:
-  - "`the address is in use`: another machine answers for it. Choose one outside the range of the DHCP server."
-  - "`no new connection confirmed it`: `ssh` of that node must name an address that this machine reaches afterwards."
+  - "`the address is in use`: another machine already has that address. Choose an address outside the range of the DHCP server."
+  - "`no new connection confirmed it`: that node's `ssh` in the answers must name an address that this machine can reach after the change."
 verify: "`ip address show` lists the address without the word `dynamic`, after a reboot too"
 when: { interfaces: set }
 on: in-turn

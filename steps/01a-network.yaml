@@ -2,16 +2,17 @@ id: network
 title: Create the bridges for the VMs, one node after the other
 section: Xen system
 why: |
-  A VM reaches the network through a bridge, which must have the same name on both nodes. hapair adds it to the node's own
-  configuration (ifupdown, systemd-networkd or netplan), and moves the interface's addresses and its MAC address there.
-  The node applies the change by itself, and restores its old files unless a new SSH connection confirms it within two
-  minutes. If it loses power meanwhile, it restores them when it boots. Bonds come first, in the same way.
+  A VM reaches the network through a bridge, which must have the same name on both nodes. hapair adds the bridge to the
+  node's network configuration (ifupdown, systemd-networkd or netplan), and moves the interface's addresses and its MAC
+  address to the bridge. The node applies the change itself, and restores its old files unless a new SSH connection
+  confirms the change within two minutes. If the node loses power meanwhile, it restores the old files when it boots.
+  Bonds are created before the bridges, in the same way.
 tutorial: |
   The page leaves this to xend, which built a bridge on eth0 at each start. Today's Xen and libvirt don't.
 warnings:
   - An interface that has addresses is silent for a few seconds. If it carries DRBD for a running cluster, that node's VMs move away first.
 trouble:
-  - "`the node has restored its old network configuration`: the message says what no longer worked; `journalctl -u hapair-bridge` on the node has more."
+  - "`the node has restored its old network configuration`: the message says what no longer worked; `journalctl -u hapair-bridge` on the node has the details."
   - "The node works, but its guests get no answer: the switch or the provider allows only one MAC address on this port."
 verify: "`ip -br link show master br0` lists the interface, and `ip -br address show br0` its former addresses"
 needs: [hosts]

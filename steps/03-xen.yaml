@@ -3,16 +3,16 @@ title: Install the hypervisor and boot it by default
 section: Xen system
 why: |
   Xen runs below Linux: the machine boots Xen, and Xen boots Linux as its privileged domain (dom0). So the boot loader
-  must choose Xen, and dom0 must be told how much memory it may use: without `dom0_mem` it takes all of it, and has to
-  give some back, slowly, for each virtual machine.
+  must choose Xen, and dom0 must be told how much memory it may use: without `dom0_mem` dom0 takes all memory, and has
+  to give some back, slowly, for each virtual machine.
 tutorial: |
   `apt-get install ubuntu-xen-server`, with its questions answered by hand. On Debian the package is xen-system-amd64,
-  without the 200 packages that it only recommends. Its own file in /etc/default/grub.d makes Xen the default entry;
-  hapair adds a file that is read after it, and checks the resulting menu. All packages of the install are installed in
-  this step, in one go: while Xen does not run yet, that takes half the time. On Ubuntu 7.10 the default entry is a
-  number in menu.lst, and xend refuses every VM that another node sends: so hapair's configuration opens port 8002 on
-  the cluster's network, to these two nodes only. Daemons that a package would start (Corosync, Pacemaker) are kept from
-  starting, or they would form a cluster of one on each node; they stay masked until the step messaging. With
+  without the 200 packages that it only recommends. That package's file in /etc/default/grub.d makes Xen the default
+  entry; hapair adds a file that is read after it, and checks the resulting menu. This step installs the packages of all
+  steps at once, which takes half the time while Xen is not running yet. On Ubuntu 7.10 the default entry is a number in
+  menu.lst, and xend refuses every VM that another node sends: so hapair's configuration opens port 8002 on the
+  cluster's network, to these two nodes only. Daemons that a package would start (Corosync, Pacemaker) are kept from
+  starting, or they would form a cluster of one on each node; they stay masked until the step `messaging`. With
   `hypervisor: kvm` QEMU and libvirt are installed instead.
 warnings:
   - With Secure Boot on, GRUB refuses to load Xen. Such a node is refused.
@@ -37,7 +37,7 @@ actions:
       enabled: "true"
       active: "true"
     when: { hypervisor: kvm }
-  # libvirt takes the mainboard's, and moves no guest between two hosts with the same. Its restart leaves the guests running.
+  # libvirt uses the mainboard's UUID, and refuses to migrate between hosts with the same UUID. Guests survive a restart of libvirtd.
   - command:
       title: give libvirt a UUID of its own on each node
       run:
@@ -61,10 +61,10 @@ actions:
       unless: [test, -e, /var/lib/hapair/reserve]
       undo: [rm, -f, /var/lib/hapair/reserve]
     when: { hypervisor: kvm }
-  # Read back by every later run, so that the guests keep their processor while one node has a newer kernel.
+  # Every later run reads this back, so that the guests keep their CPU model while one node has a newer kernel.
   - file: { path: /var/lib/hapair/processor, content: "{{ hypervisor.processor }}\n" }
     when: { hypervisor: kvm, accelerator: kvm }
-  # If virtualisation is disabled in the firmware, this action fails, and not the first VM.
+  # If virtualisation is disabled in the firmware, the install fails here instead of at the start of the first VM.
   - command:
       title: load KVM
       run: [sh, -c, 'modprobe kvm_intel || modprobe kvm_amd']

@@ -2,13 +2,14 @@ id: watchdog
 title: Let each node's watchdog reset it once
 section: Setting up STONITH device
 why: |
-  With the fencing method `watchdog`, a node that has lost quorum or hangs is reset by its own watchdog, and its peer only
-  waits for that. Some mainboards offer a watchdog that never resets anything, and then both nodes could run the same VM.
-  So each node lets its watchdog run out once. Only after that is SBD enabled, the daemon that feeds it.
+  With the fencing method `watchdog`, a node that has lost quorum or hangs is reset by its own watchdog, and its peer
+  only waits for that reset. Some mainboards offer a watchdog that never resets anything, and then both nodes could run
+  the same VM. So each node lets its watchdog expire once, as a test. Only then does hapair enable SBD, the daemon that
+  feeds the watchdog.
 warnings:
   - Each node is reset once, without a shutdown.
 trouble:
-  - "The node is not reset: the firmware may have the watchdog switched off. With a BMC, the driver ipmi_watchdog gives you another one."
+  - "The node is not reset: the watchdog may be disabled in the firmware. With a BMC, the driver ipmi_watchdog provides another watchdog."
 verify: "`cat /var/lib/hapair/watchdog-test` ends with `armed`, and `systemctl is-enabled sbd` says enabled"
 needs: [hosts]
 when: { watchdog: set }
@@ -37,7 +38,7 @@ actions:
   - watchdog-reset:
       device: "{{ fencing.self_reset }}"
       seconds: "{{ timing.watchdog }}"
-  # Without it SBD would not start, nor the cluster.
+  # Without the watchdog, neither SBD nor the cluster would start.
   - command:
       title: check that the watchdog is there after a boot
       run: *usable

@@ -2,16 +2,16 @@ id: drbd-module
 title: Load DRBD's kernel module, now and at boot
 section: drbd8 modules
 why: |
-  DRBD does its work in the kernel. The module must exist for the running kernel (under Xen: the one that was booted
-  with it), be loaded, and be loaded again at each boot. The module's version decides which dialect DRBD's configuration
-  file is written in, whatever version the tools have.
+  DRBD does its work in the kernel. The module must exist for the running kernel (under Xen: the kernel of dom0), be
+  loaded, and be loaded again at each boot. The module's version decides which dialect DRBD's configuration file is
+  written in, whatever version the tools have.
 tutorial: |
   The tutorial builds the module with `m-a a-i drbd8-module-source`, and on Ubuntu 7.10 hapair still does so (with the
   package drbd8-source, while the Xen kernel runs; it notices a module that was built for the previous kernel). Since
   Linux 2.6.33 the module is part of the kernel, so on Debian there is nothing to build and no compiler is needed.
   `update-modules` no longer does anything. `modprobe drbd` alone does not survive a reboot, so hapair also writes the
   module to /etc/modules-load.d. Debian's cloud kernel (linux-image-cloud-amd64) has no OCFS2 and can't run as dom0:
-  hapair refuses it.
+  hapair refuses that kernel.
 trouble:
   - "`modprobe: FATAL: Module drbd not found` after a reboot: the module was built for the previous kernel. Build it while the kernel with Xen runs (`m-a -l \"$(uname -r)\"`)."
   - "m-a: `kernel headers ... could not be found`: install linux-headers for exactly `uname -r`."
@@ -19,7 +19,7 @@ verify: "`cat /proc/drbd` shows `version: 8.4.11` or similar on both nodes (Ubun
 needs: [xen-boot]
 takes: a few seconds; minutes if packages have to be installed or the module has to be built
 actions:
-  # Without Xen this is the first step that installs anything: all packages of the install in one go, which takes half the time.
+  # Without Xen, this is the first step that installs anything. It installs the packages of all steps at once, which takes half the time.
   - packages:
       names: >-
         {{ platform.packages.drbd }} {{ platform.packages.ocfs2 }} {{ platform.packages.cluster }}

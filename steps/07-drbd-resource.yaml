@@ -2,21 +2,22 @@ id: drbd-resource
 title: Configure the DRBD resource and connect both sides
 section: drbd.conf
 why: |
-  The resource defines which device of each node is mirrored, and over which addresses. The file must be the same on
-  both nodes. DRBD's own metadata is created at the end of the device, once: if it were recreated, DRBD would no longer
-  know which side is good. Without `allow-two-primaries` the second node could never be Primary, and live migration
-  would be impossible.
+  The DRBD resource defines which device of each node is mirrored, and over which addresses. Its configuration file must
+  be the same on both nodes. DRBD's own metadata is created at the end of the device, once: if the metadata were
+  recreated, DRBD would no longer know which node has the good data. Without `allow-two-primaries` the second node could
+  never be Primary, and live migration would be impossible.
 tutorial: |
-  The page lost the closing braces and the address lines, and never mentions `drbdadm create-md`, without which nothing
-  comes up. `allow-two-primaries` is missing from its file. `usage-count yes` phones home; hapair sets `no`. Its handler
-  `outdate-peer` has a wrong path and is never called, since `fencing` is not set; it could not work with two Primaries
-  anyway. `local-io-error` has no effect beside `on-io-error detach`. An empty `startup` makes the boot wait for the
-  peer forever. `syncer { rate 10M; }` became `resync-rate` with `c-plan-ahead 0`; without a `sync_rate` in the answers
-  DRBD finds the rate itself, up to the link's speed. A shared secret keeps strangers from connecting. The dialect
-  follows the module: drbdadm hands the file to the parser of the module's version, and 8.4 and 9 disagree on where
-  `fencing` belongs. That setting is in a file of its own, fencing.res, and is loaded only when the cluster can answer
-  (step boot): before that, a cut link would stop all writing forever. With `layout: drbd-per-vm` the device becomes an
-  LVM thin pool, from which each VM gets a disk and a DRBD resource of its own.
+  The page's drbd.conf lacks the closing braces and the address lines, and the page never mentions `drbdadm create-md`,
+  without which nothing comes up. `allow-two-primaries` is missing from that file too. `usage-count yes` reports the
+  installation to DRBD's developers; hapair sets `no`. The page's handler `outdate-peer` has a wrong path and is never
+  called, since `fencing` is not set; it could not work with two Primaries anyway. `local-io-error` has no effect beside
+  `on-io-error detach`. An empty `startup` makes the boot wait for the peer forever. `syncer { rate 10M; }` became
+  `resync-rate` with `c-plan-ahead 0`; without a `sync_rate` in the answers DRBD adjusts the rate itself, up to the
+  link's speed. A shared secret keeps strangers from connecting. The dialect follows the module: drbdadm hands the file
+  to the parser of the module's version, and 8.4 and 9 disagree on where `fencing` belongs. That setting is in a file of
+  its own, fencing.res, and is loaded only when the cluster can respond to DRBD's fencing requests (step `boot`): before
+  that, a failed link would suspend all writes forever. With `layout: drbd-per-vm` the device becomes an LVM thin pool,
+  from which each VM gets a disk and a DRBD resource of its own.
 warnings:
   - The contents of the device are lost, if the answers consent to that by naming it (`erase`). Its first and last MiB are kept in /var/lib/hapair. Such a consent is valid once, and never covers data of this cluster.
 trouble:
@@ -27,7 +28,7 @@ verify: "`cat /proc/drbd` shows `cs:Connected` on both nodes; `sha256sum` of the
 needs: [partition, drbd-module]
 takes: a few seconds
 actions:
-  # A fresh machine had no ipmitool for the preflight. A wrong password has to show before anything is erased.
+  # A fresh machine had no ipmitool during the preflight checks. A wrong BMC password must be noticed before anything is erased.
   - packages:
       names: "{{ platform.packages.fencing_ipmi }}"
     when: &bmc { fencing: [ipmi, levels], messaging: corosync }
@@ -57,7 +58,7 @@ actions:
       minor: "{{ drbd.minor }}"
       dialect: "{{ drbd.dialect }}"
     when: { layout: ocfs2 }
-  # Should a node lose its record, its peer still knows which metadata is ours.
+  # If a node loses its record, its peer still knows which metadata hapair created.
   - node-record:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       resource: "{{ storage.resource }}"

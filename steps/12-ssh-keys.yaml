@@ -3,11 +3,11 @@ title: Let root on each node log in to the other
 section: Setting up STONITH
 why: |
   Live migration with Xen needs a login: `xl migrate` sends the memory of a running machine through SSH, as root, and
-  nobody is there to answer a question. The tutorial's fencing (external/ssh) logs in as well. So each side must know
-  the other's root key and host key.
+  nobody is there to answer a prompt. The tutorial's fencing (external/ssh) logs in as well. So each node must know the
+  other's root key and host key.
 tutorial: |
-  `scp id_rsa.pub node2:/root/.ssh/authorized_keys` deletes every key that was authorised there (a reader lost his that
-  way), and the page shows only one direction. The login that follows asks about the host key and fails without a
+  `scp id_rsa.pub node2:/root/.ssh/authorized_keys` deletes every key that was authorised there (a reader lost his keys
+  that way), and the page shows only one direction. The login that follows asks about the host key and fails without a
   terminal. hapair generates a key only if root has none, appends the public keys, and reads the host keys on each node
   itself, over the connection that is already trusted, and not from the network.
 warnings:

@@ -2,10 +2,11 @@ id: witness
 title: Give a third machine a vote
 section: Heartbeat 2
 why: |
-  Two nodes that have lost contact can't tell a dead peer from a cut cable. A witness on a third machine gives its vote
-  to one of them, and only that one may act. This step installs corosync-qnetd there, and gives the nodes a certificate
-  for it: the connection is encrypted, and both sides know who the other is. The vote counts from the step messaging on.
-  If you delete `witness`, this step removes it from the nodes again.
+  Two nodes that have lost contact can't tell a dead peer from a failed link. A witness on a third machine gives its
+  vote to one of them, and only that node has quorum. This step installs corosync-qnetd on the witness, and gives the
+  nodes a certificate: the connection is encrypted, and both sides authenticate each other. The vote counts from the
+  step `messaging` on. If you delete `witness` from the answers, this step removes the witness's configuration from the
+  nodes.
 trouble:
   - "`Connect failed` in `corosync-qdevice-tool -s`: the node does not reach TCP port 5403 of the witness."
 verify: "`corosync-quorumtool -s` says `Total votes: 3`, and `corosync-qnetd-tool -l` on the witness lists both nodes"
@@ -36,7 +37,7 @@ actions:
       address: "{{ witness }}"
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
     when: &set { witness: set }
-  # Before the votes can change. A new cluster gets this in the step cib-bootstrap.
+  # Must be set before the votes can change. A new cluster gets this property in the step `cib-bootstrap`.
   - command:
       title: keep the VMs running while the quorum is lost for a moment
       run: [crm_attribute, --type, crm_config, --name, no-quorum-policy, --update, freeze]
@@ -66,7 +67,7 @@ actions:
       template: boot/votes.conf.tera
     when: *set
 
-  # Without a witness both nodes have quorum after a cut, and both fence.
+  # Without a witness, both nodes keep quorum when they lose contact, and each tries to fence the other.
   - fencing-delay: { device: "{{ fencing.delayed }}", fast: "{{ timing.fast }}", witness: "false" }
     when: &removed { witness: removed }
   - command:

@@ -2,23 +2,23 @@ id: messaging
 title: Form the cluster
 section: Heartbeat 2
 why: |
-  Each node must know at all times whether the other one is alive, and both must agree on who decides. On Debian
-  Corosync does that (it replaced Heartbeat), and Pacemaker on top of it decides what runs where. Messages are encrypted
-  and authenticated with a shared key: otherwise anybody on that network could take part. With a second link, one pulled
-  cable does not look like a dead node.
+  Each node must know at all times whether the other one is alive, and both must agree on which node coordinates the
+  cluster. On Debian Corosync provides this (it replaced Heartbeat), and Pacemaker on top of it decides what runs where.
+  Messages are encrypted and authenticated with a shared key: otherwise anybody on that network could take part. With a
+  second link, one pulled cable does not look like a dead node.
 tutorial: |
   The page's ha.cf has three lines and one link, and the page forgets /etc/ha.d/authkeys (mode 600), without which
-  Heartbeat 2 does not start. `udpport` must come before the links. The Heartbeat that Debian still has (3.0.6) can no
-  longer run a cluster manager: `crm on` ends with "Failed to add pacemaker client child". The default configuration of
-  Debian's Corosync package forms a cluster of one, called "debian", on 127.0.0.1. hapair keeps the packages from
-  starting anything; if that happened earlier, hapair removes that cluster's state, provided that nothing was defined in
-  it. It starts both nodes at the same time, and waits until each sees both online, with a controller (DC) and quorum:
-  for the first half minute crm_mon says "UNCLEAN (offline)".
+  Heartbeat 2 does not start. `udpport` must come before the links. The version of Heartbeat that Debian still ships
+  (3.0.6) can no longer run a cluster manager: `crm on` ends with "Failed to add pacemaker client child". The default
+  configuration of Debian's Corosync package forms a cluster of one, called "debian", on 127.0.0.1. hapair keeps the
+  packages from starting anything; if that default cluster has already run, hapair removes its state, provided that
+  nothing was defined in it. hapair starts both nodes at the same time, and waits until each sees both online, with a
+  controller (DC) and quorum: for the first half minute crm_mon says "UNCLEAN (offline)".
 warnings:
   - A node that already belongs to another cluster is refused, not taken over.
 trouble:
   - "Heartbeat: `Cannot open keyfile` or `Bad permissions on keyfile`: authkeys is missing, or its mode is not 600. `Current node [...] not in configuration`: ha.cf must name what `uname -n` says, in lower case."
-  - "Only one node was started: it waits for `initdead` seconds and then tries to fence the absent one. Start both together."
+  - "Only one node was started: it waits for `initdead` seconds and then tries to fence the absent node. Start both nodes together."
   - "`Current DC: NONE`, nodes `UNCLEAN (offline)`: normal for half a minute; after that, UDP port 694 (Heartbeat) or 5405 (Corosync) is blocked."
 verify: "`crm_mon -1` on both nodes says `Online: [ node1 node2 ]` and names a current DC, `partition with quorum` (Ubuntu 7.10: `Node: node1 (...): online` for both, and a current DC; `cl_status nodestatus node2` says active)"
 needs: [hosts, witness]
@@ -50,8 +50,8 @@ actions:
       mode: "0400"
       secret: "true"
     when: { messaging: corosync }
-  # SBD's package makes it start with Corosync. Without disks it would watch over one node alone, with any watchdog that there
-  # is, or it would fail to start, and Corosync with it. The step stonith configures its disks first.
+  # SBD's package makes SBD start with Corosync. Without disks, SBD would either run in diskless mode with any available watchdog, or fail
+  # to start and so keep Corosync from starting. The step `stonith` configures SBD's disks first.
   - command:
       title: keep SBD disabled until its disks are configured
       run: [systemctl, disable, "{{ platform.services.sbd }}"]
@@ -63,7 +63,8 @@ actions:
         - "{{ platform.services.sbd }}"
         - "{{ platform.paths.sbd_default }}"
     when: { fencing: sbd, messaging: corosync }
-  # For a link, a witness or another timing that come later, while the cluster runs. The action `ring` asks for the same keys, so one answer serves both.
+  # Applies a link, a witness or a timing that is added while the cluster runs. The action `ring` asks for the same keys, so one answer
+  # serves both actions.
   - command:
       title: make Corosync reload its configuration
       run: [corosync-cfgtool, -R]
@@ -102,7 +103,7 @@ actions:
     when: *per-vm
   - service: { name: hapair-quorum, enabled: "true" }
     when: *per-vm
-  # A replacement node is switched off once in the step boot, so no VM may fail back to it yet. The step vms lifts the ban.
+  # A replacement node is fenced once in the step `boot`, so no VM may fail back to it yet. The step `vms` removes the ban.
   - join-ban:
       node: "{{ new_node }}"
       vms: "{% for vm in vms %}{{ vm.name }} {% endfor %}"
@@ -202,7 +203,7 @@ actions:
       template: heartbeat/ready.sh.tera
       mode: "0755"
     when: { messaging: heartbeat }
-  # On both nodes at the same time: one alone would wait for `initdead` and then fence the absent one.
+  # Both nodes start at the same time: a node that starts alone would wait for `initdead` and then fence its absent peer.
   - service:
       name: "{{ platform.services.messaging }}"
       enabled: "true"

@@ -2,9 +2,9 @@ id: cib-bootstrap
 title: Load the cluster's properties
 section: bootstrap.xml
 why: |
-  The properties say what the cluster does when something goes wrong: fence a node that it has lost, stop everything
-  without quorum, leave a VM where it is when its old node comes back. hapair loads them with the cluster's own tool and
-  reads them back; the file on disk must never be edited while the cluster runs.
+  The cluster properties say what the cluster does when something goes wrong: fence a node that it has lost, stop
+  everything without quorum, leave a VM where it is when its old node comes back. hapair loads the properties with the
+  cluster's own tool and reads them back; the CIB file on disk must never be edited while the cluster runs.
 tutorial: |
   The page loads ten properties with `cibadmin -C crm_config -x bootstrap.xml`. Without `-o` that prints the help (a
   reader asked why), and a second `-C` says "File exists". hapair uses `cibadmin -M -c -o crm_config`, create or
@@ -25,9 +25,9 @@ tutorial: |
   for a busy dom0. With load-threshold=0%, busy guests don't make the cluster do one thing at a time.
 trouble:
   - "cibadmin prints its help, or `Required section was missing`: `-o` is missing in front of crm_config."
-  - "`The object already exists` (21; 108 today): load it with `-M`, modify."
-  - "A property has no effect: no version complains about an unknown name."
-verify: "`cibadmin -Q -o crm_config` shows them; `crm_attribute -G -n stonith-enabled` says value=true (Ubuntu 7.10: `cibadmin -Q -o crm_config`)"
+  - "`The object already exists` (21; 108 today): load the file with `-M` (modify) instead of `-C`."
+  - "A property has no effect: check its spelling, since no version reports an unknown property name."
+verify: "`cibadmin -Q -o crm_config` shows the properties; `crm_attribute -G -n stonith-enabled` says value=true (Ubuntu 7.10: `cibadmin -Q -o crm_config`)"
 needs: [messaging]
 takes: a few seconds
 actions:
@@ -60,7 +60,7 @@ actions:
       title: load the cluster's properties
       run: [sh, /root/cluster/load.sh, load, crm_config, /root/cluster/bootstrap.xml]
       unless: [sh, /root/cluster/load.sh, check, crm_config, /root/cluster/bootstrap.xml]
-      # Until a controller is elected the CIB takes no changes.
+      # The CIB accepts no changes until a controller (DC) is elected.
       wait: "120"
       scope: pair
     when: { messaging: heartbeat }

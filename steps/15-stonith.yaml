@@ -2,31 +2,31 @@ id: stonith
 title: Let each node switch the other off
 section: Setting up STONITH device
 why: |
-  When a node goes silent, the other one can't know whether it is dead or only cut off. Before it takes over what ran
-  there, it must be sure: so it switches the silent node off ("shoot the other node in the head"). Without that both
-  might run the same VM and write to the same disk. The node that runs more VMs is shot later than the other, so that they
-  don't shoot each other.
+  When a node stops responding, its peer can't know whether the node is dead or only disconnected. Before a failover,
+  the peer must be sure, so it fences the silent node by switching it off (STONITH, "shoot the other node in the head").
+  Without fencing, both nodes might run the same VM and write to the same disk. A fencing delay protects the node that
+  runs more VMs, so that the nodes don't fence each other at the same time.
 tutorial: |
   The page uses SSH for fencing. A dead or unplugged node does not answer SSH, as its readers found out (comments 8 and
-  9): nothing is taken over. And if the peer can't even be pinged, external/ssh reports success for a machine that may
-  well be alive. hapair allows that only in a rehearsal, or if the answers accept it by name. It also needs `at` on the
-  node that is shot, which the page does not install, and the page's XML uses one id for four things. With `ipmi` hapair
-  uses external/ipmi from cluster-glue and not fence_ipmilan: on Debian 12 the package fence-agents brings 35 others.
-  Each node has a device of its own, which never runs on the node that it switches off. Its password is passed to
-  ipmitool in the environment, so `ps` does not show it. The CIB holds it in plain text: on a new pair only root and the
-  cluster's own user can read it there (`enable-acl`); on a pair that already had its devices, so can every member of
-  the group haclient. Give that BMC user no other rights (`privilege: OPERATOR`). Whether the devices really switch off
-  the right machines is proved at the end of the step boot, once a node comes back by itself, and before any VM is
-  defined.
+  9), so there is no failover. And if the peer can't even be pinged, external/ssh reports success for a machine that may
+  well be alive. hapair allows SSH fencing only in a rehearsal, or if the answers accept it by name. external/ssh also
+  needs `at` on the node that is fenced, and the page does not install `at`. The page's XML uses one id for four
+  objects. With `ipmi` hapair uses external/ipmi from cluster-glue and not fence_ipmilan: on Debian 12 the package
+  fence-agents pulls in 35 other packages. Each node has a fencing device of its own, which never runs on the node that
+  it switches off. The BMC's password is passed to ipmitool in the environment, so `ps` does not show it. The CIB holds
+  the password in plain text: on a new pair only root and the cluster's own user can read it there (`enable-acl`); on a
+  pair that already had its devices, so can every member of the group haclient. Give that BMC user no other rights
+  (`privilege: OPERATOR`). Whether the devices really switch off the right machines is proved at the end of the step
+  `boot`, when a fenced node can rejoin automatically, and before any VM is defined.
 warnings:
   - From here on a node that is silent for about 20 seconds may be switched off by its peer.
 trouble:
   - "`missing id or id-collision detected` (46): the file has two objects with the same id."
-  - "Nothing is taken over after a node died: its fencing device can't reach it. external/ssh never can. `stonith_admin --confirm NODE` tells the cluster that you have switched the node off yourself."
+  - "There is no failover after a node died: the fencing device can't reach the dead node, as is always the case with external/ssh. `stonith_admin --confirm NODE` tells the cluster that you have switched the node off yourself."
   - "`RAKP 2 HMAC is invalid`: this is how ipmitool reports a wrong password. `Get Auth Capabilities error`: the BMC does not answer."
-  - "The devices of a method that the answers named before stay in the CIB, and the cluster keeps using them: the step lists each, with the command that removes it."
+  - "After a change of the fencing method, the devices of the former method stay in the CIB, and the cluster keeps using them: the step lists each device, with the command that removes it."
   - "A device that keeps its name but changes otherwise (`ipmi` became `agent`, or a parameter was removed) is replaced as a whole: parameters that somebody added to it are lost."
-  - "external/ssh does nothing: `at` is not installed or atd does not run on the victim."
+  - "external/ssh does nothing: `at` is not installed or atd does not run on the node to be fenced."
   - "Somebody other than root must read the CIB (monitoring that calls crm_mon): give them a role, with `acls` in the CIB. `crm_attribute -t crm_config -n enable-acl -v false` lets the whole group haclient read it, passwords included."
 verify: "`stonith_admin --list node2` on node1 names a device; `crm_mon -1` shows it as Started (Ubuntu 7.10: `stonith -t external/ssh hostlist='node1 node2' -l`; crm_mon)"
 needs: [cib-bootstrap, ssh-keys, watchdog]
@@ -69,7 +69,7 @@ actions:
   - packages:
       names: "{{ platform.packages.fencing_ipmi }}"
     when: { fencing: ipmi }
-  # Each node uses its peer's BMC.
+  # Each node fences its peer through the peer's BMC.
   - fencing-login:
       target: "{{ peer.name }}"
       bmcs: "{{ fencing.bmcs[peer.number] }}"
@@ -119,7 +119,7 @@ actions:
       secret: "true"
     when: { fencing: agent, messaging: corosync }
 
-  # Pacemaker shuts down on a node that is to count on a watchdog which nobody feeds.
+  # Pacemaker shuts down on a node where it is configured to rely on a watchdog that no daemon feeds.
   - command:
       title: check that SBD runs, and that the witness has a vote
       run: &watched
@@ -160,7 +160,8 @@ actions:
       secret: "true"
     when: { fencing: levels, messaging: corosync }
 
-  # Written before the package is installed, which makes SBD start with Corosync at once: without a disk it would run in another mode.
+  # Written before the package is installed, because the package makes SBD start with Corosync. Without this file SBD would run in diskless
+  # mode.
   - file:
       path: "{{ platform.paths.sbd_default }}"
       template: corosync/sbd.tera
@@ -169,9 +170,9 @@ actions:
   - packages:
       names: "{{ platform.packages.fencing_sbd }}"
     when: { fencing: sbd }
-  # hapair does not write to that disk: it may hold data. The timeouts are those in the disk's header (sbd(8)): a node that is
-  # shot must have read the message (twice the watchdog's timeout) before the other side continues, and stonith-timeout (120 s)
-  # must be at least twice that; it is below OCFS2's own 150 s.
+  # hapair does not write to that disk, because it may hold data. The timeouts are those in the disk's header (sbd(8)). A fenced node must
+  # have read the message (twice the watchdog timeout) before its peer continues. stonith-timeout (120 s) must be at least twice that wait,
+  # and is below OCFS2's own 150 s.
   - command:
       title: check that SBD can use the watchdog and the shared disks
       run: &sbd-ready
@@ -240,7 +241,7 @@ actions:
       for: membership
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
     when: { fencing: sbd, messaging: corosync }
-  # If the name means a different disk on each node, a message left there is never read.
+  # If the device name refers to a different disk on each node, the peer never reads a fencing message.
   - command:
       title: check that both nodes have a slot on the same disks
       run: &sbd-slots
@@ -276,7 +277,7 @@ actions:
       objects: "{{ fencing.objects }}"
       replace: "{{ fencing.replace }}"
     when: { messaging: corosync }
-  # SBD runs until the node's next boot, which the proof of the new method brings.
+  # SBD keeps running until the node's next boot, which happens during the proof of the new fencing method.
   - command:
       title: stop counting on the watchdogs
       run: [cibadmin, -D, --xpath, "//cluster_property_set[@id='hapair-watchdog']"]

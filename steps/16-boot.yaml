@@ -2,29 +2,29 @@ id: boot
 title: Bring up the storage at each boot, and prove fencing
 section: Init script
 why: |
-  With one mirror per VM, a unit brings up all mirrors at boot, and a VM's agent promotes its own. With `layout: ocfs2`,
-  after a reboot the DRBD resource has to become Primary and be mounted before the cluster starts a VM on it. At `halt`
-  the order is reversed: the VMs leave, then the file system is unmounted, then DRBD is demoted, and only then may O2CB
-  and the network stop. With `start: cluster` the cluster itself does this, with clones on both nodes and order and
-  colocation constraints. With `start: script` a boot script does it, as on the page. At the end each node really
-  switches the other one off, one after the other. A fencing device that answers may still belong to the wrong machine;
-  the only proof is a machine that went down, and came back with everything that it ran.
+  With one mirror per VM, a systemd unit brings up all mirrors at boot, and each VM's resource agent promotes that VM's
+  mirror. With `layout: ocfs2`, after a reboot the DRBD resource has to become Primary and be mounted before the cluster
+  starts a VM on it. At `halt` the order is reversed: the VMs leave, then the file system is unmounted, then DRBD is
+  demoted, and only then may O2CB and the network stop. With `start: cluster` the cluster itself does this, with clones
+  on both nodes and order and colocation constraints. With `start: script` a boot script does it, as in the tutorial. At
+  the end of this step, each node in turn really fences its peer. A fencing device that responds may still belong to the
+  wrong machine; the only proof is a machine that went down, and came back with everything that it ran.
 tutorial: |
   The page's script has two lines, mounts /mnt although the VMs are in /drbd0, waits for nothing, and is linked as S99
   in rc3.d: but Debian and Ubuntu boot into runlevel 2, and S99 comes after Heartbeat. Nothing unmounts at `halt`. "This
   can be integrated in Heartbeat", it says, and readers asked how (comment 6): this step does it. drbd.service, o2cb and
   xendomains stay disabled, or the same things would be started twice. DRBD now also takes part in fencing
-  (resource-and-stonith): if only the replication link is cut, the two sides must not both go on writing; only from this
-  step on can the cluster handle that. What already runs is taken over without interruption: the cluster first only
-  monitors, in maintenance mode, and takes control once it has found everything running. O2CB is not the resource
+  (resource-and-stonith): if only the replication link fails, the two nodes must not both go on writing; only from this
+  step on can the cluster handle that. The cluster adopts the running services without interruption: the cluster first
+  only monitors, in maintenance mode, and takes control once it has found everything running. O2CB is not the resource
   systemd:o2cb: at `halt` systemd and Pacemaker would wait for each other.
 warnings:
   - Each node is switched off once, without warning, the first by a command, the second by the cluster itself, after the cluster link was cut on purpose (also by a command if fencing uses SSH, which needs that link, if the link can't be cut, or while VMs run). No VM is defined yet. If the pair has VMs and its fencing was changed, move them away first.
   - After a node was replaced, only the new machine is switched off.
 trouble:
-  - "The proof was made for another fencing configuration: `hapair status` reports that, and `hapair step boot` repeats the proof."
-  - "With SBD the proof also covers /etc/default/sbd and the header of the disk, on both nodes. As long as one of them can't be read, nothing is proved and no node is switched off: `hapair status` names it."
-  - "The proof is not possible now: `--skip-fencing-proof CLUSTER` continues without it. That is recorded, and `hapair status` keeps reporting it."
+  - "The fencing proof was made for another fencing configuration: `hapair status` reports that, and `hapair step boot` repeats the proof."
+  - "With SBD the proof also covers /etc/default/sbd and the header of the disk, on both nodes. While the file or the header can't be read, nothing is proved and no node is fenced; `hapair status` says which of the two is unreadable."
+  - "The fencing proof is not possible now: `--skip-fencing-proof CLUSTER` continues without it. The skipped proof is recorded, and `hapair status` keeps reporting it."
   - "The boot waits forever: `wfc-timeout` in drbd.conf is 0 or missing."
   - "`halt` hangs while it unmounts: something stopped o2cb or the network first; check the numbers of the K links, or `systemctl list-dependencies`."
 verify: "One mirror per VM: `systemctl is-active hapair-drbd`. OCFS2: `crm_mon -1` shows the DRBD clone Promoted and the file system's clone Started on both nodes; after a reboot too (Ubuntu 7.10: `ls /etc/rc2.d` has S60o2cb, S70drbd, S72mountdrbd.sh, S75heartbeat)"
@@ -42,7 +42,7 @@ actions:
       enabled: "false"
     when: { hypervisor: xen }
     on_rejoin: messaging
-  # Otherwise it would suspend the guests at `halt`, behind the cluster's back.
+  # Otherwise this service would suspend the guests at `halt`, without the cluster's knowledge.
   - service:
       name: libvirt-guests
       enabled: "false"
@@ -111,7 +111,7 @@ actions:
     when: { start: cluster, layout: ocfs2, messaging: corosync, timing: fast }
     on_rejoin: messaging
 
-  # For a machine that is back before its peer learns that the fencing has finished.
+  # Needed when a fenced node has rebooted before its peer learns that the fencing has finished.
   - file:
       path: /etc/systemd/system/hapair-o2net.service
       template: boot/o2net.service.tera
@@ -154,11 +154,12 @@ actions:
   - command:
       title: make systemd reload its units
       run: [systemctl, daemon-reload]
-      # On a replacement node Pacemaker is still masked. With a drop-in such a unit always asks for a reload, and unmasking does one.
+      # On a replacement node Pacemaker is still masked. A masked unit with a drop-in always reports that it needs a reload; unmasking
+      # reloads it.
       unless: [sh, -c, 'case $(systemctl show --value -p LoadState -p NeedDaemonReload pacemaker.service mountdrbd.service hapair-o2net.service corosync-qdevice.service) in *loaded?yes*) exit 1 ;; esac']
     when: { init: systemd }
     on_rejoin: messaging
-  # At shutdown systemd stops each QEMU as soon as this target is down, so it has to be up for Pacemaker to go first.
+  # At shutdown, systemd stops each QEMU as soon as this target has stopped. The target must be active so that Pacemaker stops first.
   - command:
       title: keep guests running at shutdown until they have moved
       run: [systemctl, start, virt-guest-shutdown.target]
@@ -196,7 +197,7 @@ actions:
       template: drbd/fencing.res.tera
     when: { layout: ocfs2, messaging: corosync }
     on_rejoin: messaging
-  # Loads that file: from here on DRBD asks the cluster before it continues without its peer.
+  # Loads DRBD's fencing setting: from here on, DRBD asks the cluster before it continues without its peer.
   - drbd-connection:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       resource: "{{ storage.resource }}"
@@ -228,7 +229,7 @@ actions:
       active: "true"
     when: { layout: drbd-per-vm, messaging: corosync }
     on_rejoin: messaging
-  # The VMs' agent needs it when the disk is gone.
+  # The VMs' resource agent needs the sector size when the disk is missing.
   - command:
       title: note the sector size of the disk
       run: [sh, -c, 'blockdev --getss "$1" >"$2" && sync "$2"', sh, "{{ node.device }}", &sectors /var/lib/hapair/sector-size]
@@ -236,7 +237,7 @@ actions:
       undo: [rm, *sectors]
     when: { layout: drbd-per-vm, messaging: corosync }
     on_rejoin: messaging
-  # udev would activate it already in the initramfs, and kill the check of a large pool after three minutes.
+  # Otherwise udev would activate the pool in the initramfs, and kill the check of a large pool after three minutes.
   - command:
       title: leave the pool's activation to hapair-drbd.service
       run: [vgchange, -q, --setautoactivation, "n", hapair]
@@ -273,8 +274,8 @@ actions:
       shared: "{{ storage.layout == 'ocfs2' }}"
       skip: "{{ fencing.skip_proof }}"
     when: { fencing: levels, messaging: corosync }
-  # Here and not in the step stonith: from now on a node comes back by itself, so that is proved too, and so is DRBD's own part
-  # in fencing. And there is still no VM.
+  # Fencing is proved here and not in the step `stonith`: from now on a fenced node rejoins automatically, so the proof also covers that,
+  # and DRBD's part in fencing. No VM exists yet.
   - fencing-shot:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       victim: "{{ nodes[0].name }}"
@@ -289,14 +290,14 @@ actions:
       mount: "{{ storage.shared_mount }}"
       skip: "{{ fencing.skip_proof }}"
     when: { messaging: corosync }
-  # With what the first proof has measured. Before the cut, which so proves it too.
+  # Sets the fencing delay from what the first proof measured. It comes before `fencing-cut`, so that this action proves the delay too.
   - fencing-delay: &delay
       device: "{{ fencing.delayed }}"
       fast: "{{ timing.fast }}"
       witness: "{{ witness != '' }}"
     when: &timed { fencing: [ipmi, agent, levels], messaging: corosync }
-  # When both nodes try to switch each other off and no VM runs, the second goes down.
-  # What the cluster has then done by itself needs no command.
+  # When both nodes try to fence each other and no VM runs, the second node is switched off.
+  # If the cluster has fenced that node by itself, no fencing command is needed for it.
   - fencing-cut:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       victim: "{{ nodes[1].name }}"

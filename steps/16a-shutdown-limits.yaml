@@ -2,9 +2,9 @@ id: shutdown-limits
 title: Give the VMs time to leave a node
 section: Xen as cluster resource
 why: |
-  A node that shuts down first moves its VMs away, one at a time. Pacemaker would give up on that after 20 minutes and
-  systemd after 30, and the remaining guests would be killed: so these limits follow from the number of VMs and their
-  memory. An install raises them before it starts new VMs, whose boot keeps the nodes busy.
+  A node that shuts down first migrates its VMs away, one at a time. Pacemaker would give up on that after 20 minutes
+  and systemd after 30, and the remaining guests would be killed. So hapair calculates both timeouts from the number of
+  VMs and their memory. An install raises the timeouts before it starts new VMs, whose boot keeps the nodes busy.
 tutorial: |
   The page has one VM.
 verify: "`systemctl show -p TimeoutStopUSec pacemaker`"

@@ -2,21 +2,21 @@ id: vms
 title: Define the virtual machines as cluster resources
 section: Xen as cluster resource
 why: |
-  Both nodes have each VM's disk and configuration: its own mirror, or a folder on the shared mount. The cluster
-  starts it on one of them, monitors it, live-migrates it when it has to leave a node, and starts it on the other one
-  when its node is lost.
+  Both nodes have each VM's disk and configuration; the disk is on the VM's own mirror, or in a folder on the shared
+  mount. The cluster starts the VM on one node and monitors it. When the VM has to leave that node, the cluster
+  live-migrates it. When that node fails, the cluster starts the VM on the other node.
 tutorial: |
-  The page never shows a VM's configuration (a reader asked for it). Its XML lost brackets and attributes; without a
-  timeout for migrate_to and migrate_from a live migration was aborted after 20 s, and 60 s for a start are too short on
-  a busy node. hapair's guests are of type PVH, since Debian's Xen can't migrate PV guests live. Their disks are raw,
-  sparse files. The VM's resource starts after the shared mount, and only on a node that has it. `target-role` is set
-  once: a VM that you stop with `crm_resource -r vm01 -m -p target-role -v Stopped` stays stopped. Under Xen a VM with a
-  blank disk has nothing to boot: it is defined but not started. With `prefer` and a stickiness below 100 a VM goes back
-  to its node when that returns; with INFINITY it stays (comment 6).
+  The page never shows a VM's configuration (a reader asked for it). The page's XML lacks brackets and attributes;
+  without a timeout for migrate_to and migrate_from a live migration was aborted after 20 s, and 60 s for a start are
+  too short on a busy node. hapair's guests are of type PVH, since Debian's Xen can't migrate PV guests live. Their
+  disks are raw, sparse files. The VM's resource starts after the shared mount, and only on a node that has the mount.
+  `target-role` is set once: a VM that you stop with `crm_resource -r vm01 -m -p target-role -v Stopped` stays stopped.
+  Under Xen a VM with a blank disk has nothing to boot: it is defined but not started. With `prefer` and a stickiness
+  below 100 a VM goes back to its preferred node when that node returns; with INFINITY it stays (comment 6).
 warnings:
   - An image that is copied to the shared mount is copied through DRBD, at the speed of the link.
 trouble:
-  - "`xm migrate`: connection refused: xend on the other node does not listen on port 8002, or does not let this node in."
+  - "`xm migrate`: connection refused: xend on the other node does not listen on port 8002, or does not accept connections from this node."
   - "A live migration is aborted after 20 s: the operations migrate_to and migrate_from have no timeout of their own."
   - "A VM runs on both nodes: the Xen agent before Heartbeat 2.1.3 mistakes a migrating VM for a failed one; its monitor interval must be longer than a migration."
   - "KVM: unable to connect to server at 'node2:49152': a packet filter blocks the migration. A VM's memory is sent to the TCP ports 49152 to 49215 of the other node."
@@ -24,7 +24,7 @@ verify: "`crm_mon -1` shows each VM Started on one node; `crm_resource --move --
 needs: [boot]
 takes: a minute for each VM, longer if an image is copied
 actions:
-  # smartmontools is for the step health.
+  # smartmontools is for the step `health`.
   - packages:
       names: "{{ platform.packages.tools }} smartmontools"
     when: { hypervisor: [xen, kvm], init: systemd }
@@ -96,8 +96,8 @@ actions:
     when: *stock_agent
     on_rejoin: messaging
 
-  # The id stays for as long as the disk does, so `undo` leaves it. The graphs and the backups' notes go by name: with another id, they
-  # are those of an earlier VM.
+  # The VM's id lasts as long as its disk, so `undo` leaves the id. Graphs and backup records are stored by VM name; if the id differs, they
+  # belong to an earlier VM of that name.
   - command:
       title: "record the id of {{ vm.name }}"
       run:
@@ -117,7 +117,7 @@ actions:
     when: { messaging: corosync }
     for: vms
     on_rejoin: messaging
-  # Read back by every later run, so that a guest stays the same computer.
+  # Every later run reads this back, so that a guest keeps the same machine identity.
   - file:
       path: "/var/lib/hapair/identity-{{ vm.name }}.conf"
       content: "uuid={{ vm.uuid }}\nmachine-version={{ vm.machine_version }}\n{% if vm.screen %}screen=true\n{% endif %}{% if vm.generation %}generation={{ vm.generation }}\n{% endif %}"
@@ -248,8 +248,8 @@ actions:
       mount: "{{ storage.mount }}"
     when: { layout: ocfs2, messaging: corosync, image: from }
     for: volumes
-  # QEMU writes past the cache. If such a write allocates a block, OCFS2's fdatasync does not commit that, and a power cut within five
-  # seconds loses the write. For a file with the attribute S, the write itself commits it.
+  # QEMU bypasses the page cache. If such a write allocates a block, OCFS2's fdatasync does not commit the allocation, and a power failure
+  # within five seconds loses the write. For a file with the attribute S, the write itself commits the allocation.
   - command:
       title: "make OCFS2 commit what is allocated for {{ volume.path }} at once"
       run: [chattr, +S, "{{ volume.path }}"]
@@ -292,7 +292,7 @@ actions:
       guard: "{{ storage.mount }}"
     when: { layout: ocfs2, hypervisor: kvm, image: [demo, file, from, blank] }
     for: vms
-  # QEMU does not run as root. Whatever has created these folders, and with whichever umask, its user has to pass through them.
+  # QEMU does not run as root. Its user must be able to traverse these folders, whatever created them and with whichever umask.
   - command:
       title: "let QEMU reach the disks in {{ vm.dir }}"
       run:
@@ -369,7 +369,7 @@ actions:
       backing: "{{ volume.backing }}"
     when: { layout: drbd-per-vm, image: from }
     for: volumes
-  # Empty variables: the firmware finds the guest's boot loader, and notes it there.
+  # The UEFI variables start empty: the firmware finds the guest's boot loader, and records it in them.
   - command:
       title: "create the UEFI variables of {{ vm.name }}"
       run:
@@ -391,7 +391,7 @@ actions:
       scope: pair
     when: { layout: drbd-per-vm, hypervisor: kvm, image: uefi }
     for: volumes
-  # The copy removes this tag on the node where it ran.
+  # Copying the image removes this tag only on the node where the copy ran.
   - command:
       title: "mark the disk {{ volume.backing }} as filled"
       run: [lvchange, --quiet, --deltag, hapair-empty, "hapair/{{ volume.backing }}"]
@@ -436,7 +436,7 @@ actions:
     when: { layout: drbd-per-vm, messaging: corosync }
     for: vms
 
-  # A CD that is no longer in the answers. A guest that still had it could not migrate, so it is deleted last.
+  # Deletes a CD image that is no longer in the answers. This comes last, because a guest that still had the CD could not migrate.
   - command:
       title: "eject the CDs that {{ vm.name }} no longer has"
       run: [sh, "{{ vm.media }}/media.sh", eject, "{% for cd in vm.cds %}{{ cd.path }} {% endfor %}"]
@@ -503,7 +503,7 @@ actions:
     when: { messaging: heartbeat }
     for: vms
 
-  # The definition has them for the next start.
+  # Applies the disk limits to the running VM. Its definition already has them for the next start.
   - command:
       title: "give the running {{ vm.name }} the limits of its disks"
       run:

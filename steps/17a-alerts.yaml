@@ -2,11 +2,11 @@ id: alerts
 title: Let the nodes report when the pair is not healthy
 section: Monitoring tool
 why: |
-  A pair that has lost a node, a disk or a link goes on working, so nobody notices until the second failure. With `alerts`
-  in the answers, each node gets a timer that judges the pair as `hapair status --health` does. Each
-  change is reported once. If you delete `alerts`, this step removes it all again.
+  A pair that has lost a node, a disk or a link keeps working, so nobody notices until the second failure. With `alerts`
+  in the answers, each node gets a timer that checks the pair as `hapair status --health` does. Each change is reported
+  once. If you delete `alerts` from the answers, this step removes what it installed.
 trouble:
-  - "Nothing arrives: `hapair alerts test` shows the error of each node, and `journalctl -u hapair-alerts` that of the timer."
+  - "No alert arrives: `hapair alerts test` shows the error of each node, and `journalctl -u hapair-alerts` shows the timer's errors."
 verify: "`hapair alerts test`, and `systemctl list-timers 'hapair-*'` on both nodes"
 needs: [vms]
 when: { alerts: [set, removed] }

@@ -2,13 +2,13 @@ id: backups
 title: Set up the backups of the VMs
 section: Backups
 why: |
-  A mirror is no backup: what a guest deletes is deleted on both nodes. With `backup` in the answers, each node gets restic,
-  the repository's password, and a timer. The repository is created unless it exists. If you delete `backup`, this step
-  removes it all again; the repository stays as it is.
+  A mirror is not a backup: what a guest deletes is deleted on both nodes. With `backup` in the answers, each node gets
+  restic, the repository's password, and a timer. The repository is created unless it exists. If you delete `backup`
+  from the answers, this step removes what it installed; the repository stays as it is.
 warnings:
   - Keep a copy of the repository's password outside the pair. Without it, no backup can be read.
 trouble:
-  - "`the nodes don't see the same repository`: a folder has to be on storage that both nodes mount, such as NFS."
+  - "`the nodes don't see the same repository`: a repository that is a folder has to be on storage that both nodes mount, such as NFS."
   - "`the server refuses the login`: add the public key of each node's root, which the message shows, to the server's authorized_keys."
 verify: "`hapair backup run`, then `hapair backup verify VM`"
 needs: [vms]
@@ -23,7 +23,7 @@ actions:
     when: { backup_files: set }
   - own-program: { path: /usr/local/bin/hapair }
     when: *set
-  # Before the program of an earlier release is replaced.
+  # Runs this check before the backup program of an earlier release is replaced.
   - command:
       title: check that hapair runs on the node
       run: [sh, -c, "echo 'the backups need this release of hapair on the node; install its package there' >&2; exit 1"]
@@ -33,7 +33,7 @@ actions:
     when: *set
   - file: { path: /usr/local/lib/hapair/backup/ssh, template: backup/ssh.tera, mode: "0755" }
     when: *set
-  # By this file a later install knows that there is something to remove.
+  # This file tells a later install that there is something to remove.
   - file: { path: /usr/local/sbin/hapair-backup, template: backup/program.tera, mode: "0755" }
     when: *set
   - file:
@@ -42,7 +42,7 @@ actions:
       mode: "0600"
       secret: "true"
     when: *set
-  # First on one node, so that only one creates it.
+  # Runs on one node first, so that only one node creates the repository.
   - command:
       title: open the repository, or create it
       run: &connect [/usr/local/sbin/hapair-backup, connect]

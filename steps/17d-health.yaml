@@ -2,14 +2,15 @@ id: health
 title: Let the nodes watch their disks and guests
 section: Monitoring tool
 why: |
-  To the cluster, a guest that hangs still runs, and DRBD notices a failing disk only when it has failed. So each node
-  asks its disks for their SMART state once an hour, and each of its guests that has a `check` every 20 seconds.
-  `hapair status` and the alerts report what they find. Once a minute it notes what it and its guests use, for the graphs.
-  Under KVM it also notes when a guest reboots itself, for `hapair events`. With OCFS2 a timer counts the crashes
-  of each guest, which the cluster forgets after two minutes. With a mirror for each VM, one takes the scheduled snapshots.
-  Twice a day each node looks for security updates, which `hapair status` then points out; this installs none.
+  The cluster regards a hung guest as running, and DRBD notices a failing disk only when it has failed. So each node
+  reads the SMART state of its disks once an hour, and tests each of its guests that has a `check` every 20 seconds.
+  `hapair status` and the alerts report the results. Once a minute, each node records its own and its guests' resource
+  usage, for the graphs. Under KVM, the node also records when a guest reboots itself, for `hapair events`. With OCFS2,
+  a timer counts the crashes of each guest, which the cluster forgets after two minutes. With one mirror per VM, a timer
+  takes the scheduled snapshots. Twice a day, each node looks for security updates; `hapair status` points them out, but
+  they are not installed.
 trouble:
-  - "A guest that works is reported as hung: its node has no route to that port, or qemu-guest-agent is not installed in it."
+  - "A guest that works is reported as hung: its node has no route to the port in its `check`, or qemu-guest-agent is not installed in the guest."
 verify: "`systemctl list-timers 'hapair-*'`, and `ls /run/hapair/smart`"
 needs: [vms]
 when: { init: systemd, hypervisor: [xen, kvm] }
@@ -39,7 +40,7 @@ actions:
     on_rejoin: messaging
   - service: { name: hapair-guest-reboots.service, enabled: "true", active: "true" }
     when: { hypervisor: kvm }
-  # With a mirror per VM, the VMs' agent does this.
+  # With one mirror per VM, the VMs' resource agent counts the crashes.
   - file: { path: /etc/systemd/system/hapair-crash-check.service, template: health/crash-check.service.tera }
     when: &shared { layout: ocfs2 }
     on_rejoin: messaging
@@ -57,7 +58,7 @@ actions:
   - file: { path: /etc/systemd/system/hapair-snapshots.timer, template: health/snapshots.timer.tera }
     when: *per-vm
     on_rejoin: messaging
-  # Also without a schedule: the snapshots that an earlier one has left must still give way when the pool fills.
+  # Enabled even without a schedule: snapshots from an earlier schedule must still be deleted when the pool fills.
   - service: { name: hapair-snapshots.timer, enabled: "true", active: "true" }
     when: *per-vm
   # The timer runs only on a node that has changed the pair while its peer was down.
@@ -69,7 +70,7 @@ actions:
     on_rejoin: messaging
   - own-program: { path: /usr/local/bin/hapair }
     when: &set { checks: set }
-  # Written first and removed last: by it, an install knows that there is something to remove.
+  # Written first and removed last, because this file tells an install that there is something to remove.
   - file: { path: /etc/hapair/guest-checks.json, content: "{{ supervision.checks }}" }
     when: *set
     on_rejoin: messaging

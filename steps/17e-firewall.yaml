@@ -3,9 +3,9 @@ title: Admit the cluster's ports only from the peer
 section: Network configuration
 why: |
   Linux accepts packets for any of its addresses on any interface, so a guest or a PC in the office can reach DRBD,
-  Corosync, OCFS2 and an incoming migration even if those have a cable of their own. The nftables table `hapair` drops
-  what comes to these ports from anyone but the peer. It accepts nothing that your own rules
-  refuse, and leaves them as they are.
+  Corosync, OCFS2 and an incoming migration even if these services use a dedicated link. The nftables table `hapair`
+  drops packets to their ports from anyone but the peer. The table accepts nothing that your own rules refuse, and
+  leaves your rules unchanged.
 tutorial: |
   The page has no packet filter.
 trouble:

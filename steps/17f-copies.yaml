@@ -2,11 +2,12 @@ id: copies
 title: Let the nodes compare the copies of the mirrors
 section: Monitoring tool
 why: |
-  A disk can change a block without an error, and DRBD goes on calling both copies UpToDate. So once a month the nodes
-  compare them, and keep both versions of what differs until you choose one. With a mirror for each VM they also let
-  one mirror resynchronise at a time, so that twelve take no more from the guests than one.
+  A disk can corrupt a block without reporting an error, and DRBD then still reports both copies as UpToDate. So once a
+  month the nodes compare the copies, and keep both versions of each differing block until you choose one. With one
+  mirror per VM, the nodes also resynchronise only one mirror at a time, so that twelve mirrors slow the guests down no
+  more than one.
 trouble:
-  - "`hapair status` shows an old date: `journalctl -u hapair-verify-due` on the first node says why."
+  - "`hapair status` shows an old date for the last comparison: `journalctl -u hapair-verify-due` on the first node says why."
 verify: "`hapair-verify` on either node compares the copies now"
 needs: [vms]
 when: { init: systemd }
@@ -30,7 +31,7 @@ actions:
       run: [systemctl, daemon-reload]
       unless: [sh, -c, '[ "$(systemctl show --value -p NeedDaemonReload hapair-verify.timer)" != yes ]']
   - service: { name: hapair-verify.timer, enabled: "{{ drbd.compares }}", active: "{{ drbd.compares }}" }
-  # An earlier release compared with that command, and kept nothing.
+  # An earlier release compared the copies with `drbdadm verify`, and did not save the differing blocks.
   - command:
       title: record both versions of the blocks that `drbdadm verify` has marked
       run: [*program, compare, marked]

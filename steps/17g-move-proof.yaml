@@ -2,9 +2,9 @@ id: move-proof
 title: Prove that a guest moves live
 section: Xen as cluster resource
 why: |
-  Whether libvirt moves a guest between these two machines shows only when it is tried, and a move that fails at a
-  shutdown costs a restart. So a small guest with the VMs' processor model and without a disk is moved there and back,
-  once. Both nodes record that. Your VMs stay where they are.
+  Only a test shows whether libvirt can live-migrate a guest between these two nodes, and a migration that fails during
+  a node's shutdown restarts the guest. So hapair migrates a small diskless guest with the VMs' CPU model to the other
+  node and back, once. Both nodes record the result. Your VMs stay where they are.
 trouble:
   - "`Attempt to migrate guest to the same host`: libvirt has the same UUID for both nodes. Run `hapair install`, or restart libvirtd if you have changed `host_uuid`."
   - "`unable to connect to server`: a packet filter blocks the TCP ports 49152 to 49215 between the nodes."

@@ -2,14 +2,14 @@ id: ups
 title: Let the nodes watch their UPS
 section: Monitoring tool
 why: |
-  A power cut takes both nodes at once, and a node that dies with its BMC can't be fenced. So each node reads the UPS with
-  NUT, moves or shuts down the guests while the battery still lasts, and starts them when the mains are back. NUT's own
-  monitor is switched off, since it would shut a node down by other rules. The nodes log in to a foreign NUT server, so that it
-  waits for them before it halts.
+  A power failure affects both nodes at once, and a node that loses power together with its BMC can't be fenced. So each
+  node monitors the UPS with NUT, migrates or shuts down the guests while the battery lasts, and starts them when mains
+  power returns. NUT's own monitor is disabled, since it would shut a node down by different rules. If the UPS is on
+  another machine's NUT server, the nodes log in there, so that the server waits for them before it halts.
 warnings:
   - Set both servers to switch on when the power returns. The switch between them needs the UPS too.
 trouble:
-  - "The UPS does not answer: `journalctl -u 'nut-driver@*'` on the node with its cable says why, and `nut-scanner -U` names its driver."
+  - "The UPS does not answer: `journalctl -u 'nut-driver@*'` on the node that the UPS is connected to says why, and `nut-scanner -U` names its driver."
 verify: "`hapair status` shows charge and runtime for each node"
 needs: [vms]
 when: { ups: [set, removed] }
@@ -29,7 +29,7 @@ actions:
     when: *driver
   - file: { path: /etc/systemd/system/nut-server.service.d/hapair.conf, template: ups/nut-server.conf.tera }
     when: *driver
-  # Drivers run as `nut`, and Debian's rules give that user only USB devices.
+  # NUT's drivers run as the user `nut`, and Debian's udev rules give that user access only to USB devices.
   - command:
       title: let NUT open serial ports
       run: [gpasswd, --add, nut, dialout]
@@ -52,7 +52,7 @@ actions:
       undo: [sh, -c, "systemctl disable --now nut.target && rm /var/lib/hapair/nut-started"]
       timeout: "300"
     when: *driver
-  # Only after a change: a UPS that stops answering later holds up no install.
+  # Checked only after a change, so that a UPS that stops answering later does not block an install.
   - command:
       title: check that the UPS answers
       run:

@@ -2,11 +2,12 @@ id: web
 title: Serve the web page on both nodes
 section: Monitoring tool
 why: |
-  With `web` in the answers, each node serves the page and the API over HTTPS, outside the cluster: they are needed most when
-  that is not well. An nginx of its own does TLS, and leaves any other nginx alone. Nobody can log in until `hapair user add`
-  has been run. If you delete `web`, this step stops it; the users and the uploads stay.
+  With `web` in the answers, each node serves the web page and the API over HTTPS. Both run outside the cluster, because
+  they are needed most when the cluster has a problem. A separate nginx instance handles TLS; any other nginx is left
+  alone. Nobody can log in until `hapair user add` has been run. If you delete `web` from the answers, this step stops
+  the web services; the users and the uploads stay.
 trouble:
-  - "The browser does not trust the certificate: compare it with `openssl x509 -noout -fingerprint -sha256 -in /etc/hapair/web/certificate.pem`, or name your own in the answers."
+  - "The browser does not trust the certificate: compare its fingerprint with the output of `openssl x509 -noout -fingerprint -sha256 -in /etc/hapair/web/certificate.pem`, or name your own certificate in the answers."
 verify: "`systemctl is-active hapair-broker hapair-web hapair-nginx` on both nodes"
 needs: [vms]
 when: { web: [set, removed] }
@@ -23,7 +24,7 @@ actions:
       unless: [getent, passwd, hapair-web]
       undo: [userdel, hapair-web]
     when: *set
-  # Written first and removed last: by it, an install knows that there is something to remove.
+  # Written first and removed last, because this file tells an install that there is something to remove.
   - file: { path: &unit /etc/systemd/system/hapair-web.service, template: web/web.service.tera }
     when: *set
   - file: { path: &setup /etc/hapair/web/setup, template: web/setup.tera, mode: "0755" }

@@ -1,7 +1,8 @@
 usage: hapair alerts test
 title: Test the alerts
 why: |
-  Makes each node that is up send a message in each of the ways that `alerts` names, as its timer would.
+  Makes each node that is up send a test message to each destination that `alerts` names, as the node's timer
+  would.
 refused:
   - the answers have no `alerts`
 example: { run: "1" }

@@ -1,9 +1,9 @@
 usage: hapair backup restore VM [--id ID] [--as NAME]
 title: "Restore {{ vm }} from the backup {{ id }}"
 why: |
-  Creates the VM as the backup describes it, writes its disks, and only then adds it to the answers and
-  the cluster. If the VM exists, its disks are overwritten and its definition stays; you have to type its
-  name for that. If this is interrupted, the same command continues.
+  Creates the VM as the backup describes it, writes its disks, and only then adds it to the answers and the
+  cluster. If the VM exists, its disks are overwritten and its definition stays; you have to type the VM's
+  name to confirm that. If the restore is interrupted, the same command continues it.
 refused:
   - the pool has no room
   - the VM exists and is running, lacks one of the disks, or has a smaller one

@@ -1,7 +1,7 @@
 usage: hapair backup restore VM
 title: "Start the restored VM {{ vm }}"
 why: |
-  The end of a restore that has made a new VM, once it is in the answers and the cluster.
+  Finishes a restore that has created a new VM, once the VM is in the answers and the cluster.
 refused:
   - "`hapair vm start` would be refused"
 actions:

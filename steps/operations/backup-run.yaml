@@ -1,9 +1,10 @@
 usage: hapair backup run [VM...]
 title: Back up the VMs
 why: |
-  Freezes the guest's file systems if it runs a guest agent, takes snapshots of all its volumes at one
-  moment, and thaws it. restic then reads the snapshots, and a manifest with the VM's definition comes
-  last: a backup without one does not count. The job runs on a node, and goes on if hapair is stopped.
+  Freezes the guest's file systems if the guest runs a guest agent, takes snapshots of all its volumes at the
+  same moment, and thaws the file systems. restic then reads the snapshots. A manifest with the VM's
+  definition is written last; a backup without a manifest does not count. The job runs on a node, and
+  continues if hapair is stopped.
 refused:
   - the answers have no `backup`, or `hapair install` has not set it up
   - no node has a copy that is known to be up to date

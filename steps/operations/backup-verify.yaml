@@ -1,9 +1,10 @@
 usage: hapair backup verify VM [--id ID]
 title: "Try the backup {{ id }} of {{ vm }}"
 why: |
-  Restores the backup into temporary disks on the node where the VM does not run, and boots it there
-  without a network. It has come up when its guest agent starts, or its console shows a login prompt.
-  Without such an answer, the boot is not confirmed. Then all of it is removed again.
+  Restores the backup into temporary disks on the node where the VM does not run, and boots the restored VM
+  there without a network. The boot is confirmed when its guest agent starts, or its console shows a login
+  prompt. Without either sign, the boot is not confirmed. In both cases the temporary VM and its disks are
+  then removed.
 refused:
   - the node has too little free memory
   - the backup is of another hypervisor

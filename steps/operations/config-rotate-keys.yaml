@@ -1,9 +1,10 @@
 usage: hapair config rotate-keys
 title: Replace the SSH keys of the nodes
 why: |
-  Stores new keys for Corosync and DRBD in the configuration, and loads them as an install does, while the guests
-  run. Then each node gets a new SSH key for its peer, which no longer accepts the old one. At the end the earlier
-  revisions lose their replaced secrets. If this is interrupted, run it again before a node reboots.
+  Stores new keys for Corosync and DRBD in the configuration, and loads them as an install does, while the
+  guests run. Then each node gets a new SSH key for logging in to its peer, and the peer no longer accepts the
+  old key. At the end the replaced secrets are removed from the earlier revisions. If the command is
+  interrupted, run it again before a node reboots.
 refused:
   - a node is down, or a mirror is not healthy
 example: { run: "1" }

@@ -1,8 +1,8 @@
 usage: hapair node drain NODE
 title: "Drain {{ node }}"
 why: |
-  Moves the node's VMs to the other node, and puts it into standby, which outlasts reboots. With one mirror
-  per VM, a move that fails or is cancelled ends the drain, and no guest is stopped.
+  Moves the node's VMs to the other node, and puts the drained node into standby, which persists across
+  reboots. With one mirror per VM, a move that fails or is cancelled ends the drain, and no guest is stopped.
 refused:
   - the other node is down, takes no VMs, or lacks a good copy of a mirror
   - the cluster has no quorum or is in maintenance mode, or a pool is full

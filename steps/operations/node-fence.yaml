@@ -1,7 +1,8 @@
 usage: hapair update, hapair node replace NODE
 title: "Restart {{ node }} through its fencing device"
 why: |
-  Syncs the drained node, makes its peer cut its power, and records that as the proof of its fencing.
+  Flushes the drained node's writes to disk, has the peer fence the node, and records the result as the node's
+  fencing proof.
 refused:
   - a VM runs on the node, or a mirror is not up to date
 example: { run: "1", method: ipmi, proof: "1" }

@@ -1,7 +1,7 @@
 usage: hapair node reboot NODE
 title: "Reboot {{ node }}"
 why: |
-  Drains the node, reboots it and resumes it, even if it was in standby before. If this is interrupted
+  Drains the node, reboots it and resumes it, even if it was in standby before. If the command is interrupted
   after the reboot, `hapair node resume` finishes it; the same command would reboot the node again.
 refused:
   - "`hapair node drain` or `hapair node resume` would be refused"

@@ -1,8 +1,8 @@
 usage: hapair node resume NODE
 title: "Resume {{ node }}"
 why: |
-  Ends the node's standby, and waits until DRBD has copied what was written meanwhile. If the other node
-  is down, it only ends the standby.
+  Ends the node's standby, and waits until DRBD has copied what was written during the standby. If the other
+  node is down, the command only ends the standby.
 refused:
   - the node is down, or the cluster is in maintenance mode
   - a mirror can't catch up by itself, after a split brain or a disk failure (--ignore resync)
@@ -11,7 +11,7 @@ actions:
   - on: "{{ node }}"
     action:
       node-wait: { for: online, node: "{{ node }}", limit: 900 }
-  # Where DRBD runs during the standby, it catches up before a VM that prefers this node moves back.
+  # If DRBD keeps running during the standby, it resynchronises before a VM that prefers this node moves back.
   - on: "{{ node }}"
     if: resync_first
     action:

@@ -1,8 +1,8 @@
 usage: hapair pool grow DEVICE [SECOND]
 title: Enlarge the pool
 why: |
-  Adds a disk or partition to the thin pool of each node, while the VMs run. One percent of it stays
-  free, for the pool's metadata. This can't be undone, and a node's copies then depend on both disks.
+  Adds a disk or partition to the thin pool of each node, while the VMs run. One percent of the new device
+  stays free, for the pool's metadata. This can't be undone, and a node's copies then depend on both disks.
 refused:
   - "the pair has `layout: ocfs2`, or a node is down"
   - a device is in use, or has another sector size than the pool

@@ -2,7 +2,8 @@ usage: hapair install, with new addresses in the answers
 title: Try the new addresses
 why: |
   While the guests run, each node gets its new addresses beside the old ones. The nodes have to reach each
-  other there, and hapair has to log in. If that fails or cuts a node off, the nodes take them back by themselves.
+  other at the new addresses, and hapair has to be able to log in. If that fails or a node becomes
+  unreachable, the nodes remove the new addresses automatically.
 refused:
   - an address is in use, or a new gateway does not answer
 example: { changes: [], targets: [], run: "1" }

@@ -1,9 +1,10 @@
 usage: hapair install, with new addresses in the answers
 title: Give the nodes their new addresses
 why: |
-  Follows `hapair explain readdress-try`, and replaces the addresses in the nodes' own network files. Corosync and
-  DRBD can't change theirs while they run, so for those the VMs are shut down; the install then starts it all again.
-  If this is interrupted, the same command continues.
+  Runs after the trial of the new addresses (see `hapair explain readdress-try`), and replaces the addresses
+  in the nodes' network configuration files. Corosync and DRBD can't change their addresses while they run, so
+  if those addresses change, the VMs are shut down; the install then starts everything again. If the change is
+  interrupted, the same command continues it.
 refused:
   - a node is down, a mirror is not healthy, or the cluster can't stop the VMs
   - with OCFS2, the address is one of the cluster's

@@ -1,9 +1,10 @@
 usage: hapair recover copies VM --keep NODE
 title: "Repair the copies of {{ mirror }}"
 why: |
-  Writes that node's version of each block that the comparison has recorded through DRBD, so that both
-  copies get it. A running guest stands still for a moment for every 128 KiB, and what it has written
-  since stays. If this is interrupted, the same command continues.
+  For each differing block that the comparison has recorded, writes the version of the node named by `--keep`
+  through DRBD, so that both copies get that version. A running guest is paused briefly for every 128 KiB, and
+  what the guest has written since the comparison is kept. If the repair is interrupted, the same command
+  continues it.
 refused:
   - no difference is recorded, a node is down, or the mirror is not healthy
   - that node could not read the blocks

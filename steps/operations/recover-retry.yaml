@@ -1,8 +1,8 @@
 usage: hapair recover retry RESOURCE
 title: "Let the cluster try {{ resource }} again"
 why: |
-  The cluster forgets the failures of a VM or another resource, checks it on both nodes, and starts it
-  if it should run. One that runs is left alone. Works while one node is down.
+  The cluster clears the recorded failures of a VM or another resource, probes the resource on both nodes, and
+  starts it if it should run. A resource that is running is left alone. Works while one node is down.
 refused:
   - the cluster does not answer
 example: { resource: vm01, run: "1" }

@@ -2,10 +2,10 @@ usage: hapair shutdown, when the cluster can't stop the VMs
 title: Shut the pair down without the cluster
 why: |
   In maintenance mode, with a full pool, or before a lost node has been fenced, the cluster can't stop the
-  VMs, and would not let a node power off either. A UPS can't wait for that to be repaired. So each guest is
-  asked directly to shut down, and then the nodes cut their own power. A guest whose disk is frozen can't shut
-  down: it loses what it has not synced, as in a power cut. The VMs start by themselves once both nodes have
-  booted, unless the cluster is still in maintenance mode.
+  VMs, and would not let a node power off either. A UPS can't wait until that problem is resolved. So each
+  guest is asked directly to shut down, and then the nodes power themselves off. A guest whose disk is frozen
+  can't shut down: it loses what it has not synced, as in a power failure. The VMs start automatically once
+  both nodes have booted, unless the cluster is still in maintenance mode.
 consent: "{{ obstacle }}. So the guests are shut down directly, and the nodes cut their own power."
 refused:
   - no node answers

@@ -1,9 +1,9 @@
 usage: hapair shutdown
 title: Shut the pair down
 why: |
-  Shuts the VMs down where they run, and then powers both nodes off: nothing is moved, nobody is fenced,
-  and both copies are equal. Once both nodes have booted, the VMs start by themselves. Works while one
-  node is down. It waits for no other run of hapair: that one is interrupted. If the cluster can't stop the VMs, see
+  Shuts the VMs down where they run, and then powers both nodes off: no VM is migrated, no node is fenced, and
+  both copies are equal. Once both nodes have booted, the VMs start automatically. Works while one node is
+  down. Any other run of hapair is interrupted, not waited for. If the cluster can't stop the VMs, see
   `hapair explain shutdown-direct`.
 consent: All VMs are shut down, and the nodes are powered off.
 refused:

@@ -1,8 +1,8 @@
 usage: hapair startup
 title: Start the pair
 why: |
-  Switches on each node that does not answer, through its BMC or fence agent if this machine or the
-  other node can reach that, and waits until the VMs run. It also takes back an interrupted shutdown.
+  Switches on each node that does not answer, through its BMC or fence agent if this machine or the other node
+  can reach that device, and waits until the VMs run. The command also reverts an interrupted shutdown.
 refused:
   - a node still does not answer after 20 minutes
 actions:

@@ -1,8 +1,8 @@
 usage: hapair update
 title: "Update {{ node }}"
 why: |
-  One node's turn in an update. The restart goes through the fencing device, which renews the proof that
-  it works. Where there is no valid proof, the node is rebooted instead.
+  Updates one node. The node is restarted through its fencing device, which renews the proof that the fencing
+  works. If there is no valid fencing proof, the node is rebooted normally instead.
 refused:
   - the pair is not healthy, or `hapair node drain` would be refused
 example: { run: "1", minors: "0", resync: true, modules: [drbd], method: ipmi, proof: "1", fence: true, reboot: false }

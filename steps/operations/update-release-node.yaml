@@ -1,8 +1,9 @@
 usage: hapair update --release ID
 title: "Upgrade {{ node }} to {{ release }}"
 why: |
-  One node's turn in an upgrade to the next release. The cluster is stopped there meanwhile. While the
-  nodes run different releases, the older one can't join again once it has left: finish the upgrade.
+  Upgrades one node to the next release. The cluster services are stopped on that node meanwhile. While the
+  nodes run different releases, the node with the older release can't rejoin the cluster once it has left, so
+  finish the upgrade on both nodes.
 refused:
   - the pair is not healthy, or `hapair node drain` would be refused
 example:

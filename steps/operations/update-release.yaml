@@ -1,9 +1,10 @@
 usage: hapair update --release ID
 title: "Download {{ release }}"
 why: |
-  Shows what the upgrade would install and remove, and downloads it on both nodes. Each node then gets its
-  turn, as `hapair explain update-release-node` describes. Once both run the new release, the install
-  brings them up to date, and each is fenced once as a proof. There is no way back.
+  Shows what the upgrade would install and remove, and downloads the packages on both nodes. The nodes are
+  then upgraded one after the other, as `hapair explain update-release-node` describes. Once both run the new
+  release, the install brings them up to date, and each node is fenced once to prove its fencing. The upgrade
+  can't be undone.
 consent: >-
   One node after the other is upgraded to {{ release }}, which can't be undone.{% if xen %} Xen can't
   migrate between these releases: EVERY GUEST IS SHUT DOWN AND STARTED ONCE.{% endif %}

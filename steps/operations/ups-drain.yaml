@@ -1,7 +1,8 @@
 usage: hapair ups drain
 title: "Drain {{ node }}, whose battery runs low"
 why: |
-  Moves the node's VMs to its peer, which has power. Its standby ends by itself when the mains are back.
+  Moves the node's VMs to its peer, which has power. The drained node's standby ends automatically when mains
+  power returns.
 refused:
   - as `hapair node reboot`
 example: { is_own_standby: true }

@@ -1,9 +1,9 @@
 usage: hapair ups leave
 title: "Take {{ node }} out of the pair before its battery is empty"
 why: |
-  A node that loses power together with its BMC can't be fenced, and its peer would freeze. So it powers off
-  first, and the peer switches it on again. If no fencing device can do that, it reboots instead, and waits
-  outside the cluster for the mains.
+  A node that loses power together with its BMC can't be fenced, and its peer would freeze. So the node powers
+  off before its battery is empty, and the peer switches it on again later. If no fencing device can switch
+  the node on, the node reboots instead, and waits outside the cluster until mains power returns.
 refused:
   - it still runs a VM, or the peer's VMs can't do without it
   - the peer is away, does not watch its UPS, or is leaving too

@@ -1,7 +1,8 @@
 usage: hapair ups resume
 title: "Resume {{ node }}, whose mains are back"
 why: |
-  Ends the standby that a low battery has caused. DRBD keeps the VMs off a copy that has not caught up.
+  Ends the standby that a low battery has caused. DRBD keeps the VMs from using a copy that has not been
+  resynchronised.
 actions:
   - on: "{{ node }}"
     script: { title: end the standby, files: [unstandby.sh], args: ["{{ node }}"] }

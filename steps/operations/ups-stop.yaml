@@ -1,9 +1,9 @@
 usage: hapair ups stop
 title: Shut the VMs down, since the battery runs low
 why: |
-  Shuts all VMs down in their order, and keeps them off until the mains are back, also after a reboot. If the
-  cluster can't do that, the guests are asked directly, as by `hapair explain shutdown-direct`; both nodes are
-  then reset, and wait for the mains.
+  Shuts all VMs down in their configured order, and keeps them off until mains power returns, even across a
+  reboot. If the cluster can't stop the VMs, each guest is asked directly to shut down (see
+  `hapair explain shutdown-direct`); both nodes are then reset, and wait for mains power.
 example: { limit: 300, by_cluster: true, directly: false, has_backups: true, run: "1" }
 actions:
   - on: "{{ node }}"

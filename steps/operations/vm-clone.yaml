@@ -1,9 +1,9 @@
 usage: hapair vm clone VM NEW [--snapshot LABEL] [--bridge BRIDGE]
 title: "Copy the disks of {{ vm }} for {{ new }}"
 why: |
-  Takes thin snapshots on both nodes, for which a running guest stands still for a moment. They become
-  the disks of the clone, which is then added like any VM. A snapshot of a VM is on one node only, so
-  for a clone of that, DRBD copies the disks to the other one.
+  Takes thin snapshots on both nodes, for which a running guest is paused briefly. The snapshots become the
+  disks of the clone, which is then added like any VM. An existing snapshot of a VM is on one node only, so
+  when such a snapshot is cloned, DRBD copies the disks to the other node.
 refused:
   - the pair has no KVM with a mirror for each VM, or the two copies are not equal
   - the name is in use, or a removed VM of that name has left its disk

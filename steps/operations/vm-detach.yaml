@@ -1,7 +1,8 @@
 usage: hapair vm disk remove VM NUMBER | hapair vm nic remove VM CARD
 title: "Take {{ what }} from {{ vm }}"
 why: |
-  The beginning of both commands. The guest is asked to let go of the device, and has a minute for that.
+  The first part of `vm disk remove` and `vm nic remove`. The guest is asked to release the device, and has a
+  minute to do so.
 refused:
   - the guest keeps the device, or its agent says that the disk is mounted
   - the disk is on SATA, and the guest runs

@@ -1,9 +1,9 @@
 usage: hapair vm import HOST VM --cut-over
 title: "Move {{ vm }} here from {{ host }}"
 why: |
-  Brings the copy up to date, and rehearses all that follows while the original still runs. Then keeps the original
-  from starting again, shuts it down, copies what it has written last, and adds the VM to the cluster and the
-  answers. Nothing of the original is deleted.
+  Brings the copy up to date, and rehearses the rest of the cut-over while the original guest still runs. Then
+  keeps the original from starting again, shuts it down, copies its last writes, and adds the VM to the
+  cluster and the answers. Nothing of the original is deleted.
 refused:
   - "`hapair vm import HOST VM` would be refused"
   - the cluster would not start a VM now

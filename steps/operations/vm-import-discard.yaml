@@ -1,7 +1,8 @@
 usage: hapair vm import HOST VM --discard
 title: "Give up the import of {{ vm }}"
 why: |
-  Deletes the copy. If the host does not answer, the guest's QEMU keeps marking its writes until it ends, which does no harm.
+  Deletes the imported copy. If the source host does not respond, the guest's QEMU keeps tracking changed
+  blocks until QEMU exits, which does no harm.
 refused:
   - the VM has been cut over, or its copy is under way
 example: { host: old, token: "1", order: "", record: import-of-vm01, way_back: qm unlock 100 }

@@ -1,7 +1,7 @@
 usage: hapair vm import HOST VM
 title: "Make room for {{ vm }} of {{ host }}"
 why: |
-  Each import begins by giving the VM its mirror and its files. Neither the cluster nor the answers know it yet.
+  Each import begins by creating the VM's mirror and files. The VM is not yet in the cluster or the answers.
 refused:
   - the pair has no KVM with a mirror for each VM, a node is down, or there is no room
   - the name is in use, or a removed VM of that name has left its disk

@@ -1,8 +1,9 @@
 usage: hapair vm import HOST VM
 title: "Copy {{ vm }} from {{ host }}"
 why: |
-  The first node reads the guest's disks over SSH. A running guest's QEMU marks what is written meanwhile, and
-  a later run reads only that. The job goes on if hapair ends; after any interruption the same command continues.
+  The first node reads the guest's disks over SSH. If the guest is running, its QEMU tracks the blocks that
+  change meanwhile, and a later run reads only those blocks. The job continues if hapair exits; after any
+  interruption, the same command resumes it.
 refused:
   - the guest has other disks than at an earlier run
 example: { host: old, token: "1", order: "" }

@@ -1,9 +1,10 @@
 usage: hapair vm move VM NODE
 title: "Move {{ vm }} to {{ node }}"
 why: |
-  Migrates the running VM, once Pacemaker's scheduler has confirmed that it may run there. With one mirror
-  per VM, the guest runs on where it was if that fails, or if you press Ctrl-C. With `prefer` and a stickiness
-  below 100, the cluster then moves it back to the node that it prefers.
+  Live-migrates the running VM, once Pacemaker's scheduler has confirmed that the VM may run on the target
+  node. With one mirror per VM, the guest keeps running on its current node if the migration fails, or if you
+  press Ctrl-C. With `prefer` and a stickiness below 100, the cluster then moves the VM back to the node that
+  it prefers.
 example: { run: "1" }
 refused:
   - the VM is not running

@@ -1,8 +1,8 @@
 usage: hapair vm stop VM --force
 title: "Cut the power of {{ vm }}"
 why: |
-  For a guest that hangs. It gets no time to shut down, so what it has not synced is lost. It stays off until you start
-  it, and does not count as crashed.
+  Forces off a guest that hangs. The guest gets no time to shut down, so what it has not synced is lost. The
+  VM stays off until you start it, and does not count as crashed.
 refused:
   - a pool is full, because the stop would hang and the node would be fenced
   - the VM's node can't be reached, or is lost and has not been fenced yet

@@ -1,9 +1,9 @@
 usage: hapair vm restart VM [--force]
 title: "Restart {{ vm }}"
 why: |
-  Shuts the VM down, or with --force cuts its power, and starts it again. Unlike a reboot in the guest, that gives it
-  the changes that wait for a restart. The cluster chooses the node. A VM that is off is only started, so the same
-  command continues after an interruption.
+  Shuts the VM down, or with --force forces it off, and starts it again. Unlike a reboot in the guest, this
+  applies the changes that wait for a restart. The cluster chooses the node. A VM that is off is only started,
+  so the same command continues after an interruption.
 refused:
   - the VM could not be stopped, or not be started afterwards
   - the cluster does not manage the VM, as in maintenance mode

@@ -1,7 +1,7 @@
 usage: hapair vm rollback VM LABEL
 title: "Roll the disk of {{ vm }} back to {{ label }}"
 why: |
-  Writes the snapshot to the VM's disks through DRBD, so that both copies get it. If this is
+  Writes the snapshot to the VM's disks through DRBD, so that both copies get it. If the rollback is
   interrupted, the VM can't start until you have run the command again.
 consent: "Everything that {{ vm }} has written since the snapshot {{ label }} is lost."
 refused:

@@ -1,9 +1,9 @@
 usage: hapair vm snapshot VM [LABEL]
 title: "Take the snapshot {{ label }} of {{ vm }}"
 why: |
-  Takes a thin snapshot of each disk, on the node where the VM does not run. With several disks, that
-  copy is disconnected for a moment, so that all snapshots are of the same instant. While a node is
-  down, they are taken where the VM runs, and a guest with several disks is paused for that moment.
+  Takes a thin snapshot of each disk, on the node where the VM does not run. With several disks, that node's
+  copy is disconnected for a moment, so that all snapshots are of the same instant. While a node is down, the
+  snapshots are taken where the VM runs, and a guest with several disks is paused for that moment.
 refused:
   - the VM has no mirror of its own, or the two copies are not equal
   - the label is in use

@@ -12,9 +12,9 @@ init: systemd
 choices:
   drbd_module: shipped            # shipped: part of the kernel; built: compiled on the node
   uefi_certificates: shipped      # shipped: Secure Boot trusts what ovmf has enrolled; added: also Microsoft's certificates of 2023
-  fence_handler: shipped          # shipped: DRBD's own works with this Pacemaker; translated: it needs the CIB in older terms
+  fence_handler: shipped          # shipped: DRBD's handler works with this Pacemaker; translated: it needs the CIB in an older syntax
   toolstack: xl                   # xl: no daemon, migration through SSH; xend: a daemon with a port of its own
-drbd_dialect: "8.4"               # if no module could be queried; otherwise the loaded one decides
+drbd_dialect: "8.4"               # used if no module could be queried; otherwise the loaded module decides
 
 packages:
   partition: fdisk
@@ -26,7 +26,7 @@ packages:
   ocfs2: ocfs2-tools
   lvm: lvm2 thin-provisioning-tools       # lvm2 only recommends the tools that check a thin pool
   cluster: corosync pacemaker pacemaker-cli-utils resource-agents cluster-glue
-  # external/ssh has `at` reboot the victim. external/ipmi comes with cluster-glue. fence-agents is large (35 packages),
+  # external/ssh uses `at` to reboot the fenced node. external/ipmi comes with cluster-glue. fence-agents is large (35 packages),
   # so it is installed only if one of its agents is used.
   fencing_ssh: at
   fencing_ipmi: ipmitool
@@ -42,7 +42,7 @@ packages:
   uefi_xen: ovmf qemu-system-xen
   tools: busybox-static|busybox cpio      # the demo guest is built from these; the two busybox packages conflict
 
-# Programs that fence agents call, each with its package: fence-agents recommends some of them and does not name the rest.
+# Programs that fence agents call, each with its package: fence-agents recommends some of them and omits the rest.
 programs:
   ipmitool: ipmitool
   snmpset: snmp

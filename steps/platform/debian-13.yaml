@@ -16,7 +16,7 @@ qemu:
   machine_version: "10.0"
 
 paths:
-  uefi_secure_variables: /usr/local/share/hapair/OVMF_VARS_4M.ms.fd    # made of the two below
+  uefi_secure_variables: /usr/local/share/hapair/OVMF_VARS_4M.ms.fd    # generated from the two values below
   uefi_variables_2011: /usr/share/OVMF/OVMF_VARS_4M.ms.fd
   uefi_certificates: /usr/lib/python3/dist-packages/virt/firmware/certs
 
@@ -24,7 +24,7 @@ choices:
   uefi_certificates: added
   fence_handler: translated       # drbd-utils 9.22 can't read the CIB of Pacemaker 2.1.7 and later
 
-# Pacemaker runs external/* through a program that needs python3-pacemaker, but it only recommends that package.
+# Pacemaker runs external/* through a program that needs python3-pacemaker, but only recommends that package.
 packages:
   secure_boot: python3-virt-firmware
   spice: qemu-system-modules-spice

@@ -14,7 +14,7 @@ choices:
   fence_handler: shipped
   toolstack: xend
 
-# Answers that this system supports. Any other is refused, with a message that lists these. Heartbeat 2.1 has no
+# Values that this system supports. Any other is refused, with a list of the supported values. Heartbeat 2.1 has no
 # agent for two DRBD Primaries, fence agents came with Pacemaker, and DRBD 8.0 can't skip its first synchronisation.
 supports:
   start: script
@@ -25,7 +25,7 @@ supports:
   image: config file blank
   firmware: bios
 
-# Systems of its time for which this is the nearest supported platform, as ID-RELEASE.
+# Releases of the same period for which this is the nearest supported platform, as ID-RELEASE.
 nearest:
   to: ubuntu-7.04 ubuntu-8.04 ubuntu-8.10 debian-4.0 debian-5.0 debian-6.0 opensuse-10.3 opensuse-11.0 opensuse-11.1
 
@@ -46,7 +46,7 @@ packages:
   spice: ""
   tpm: ""
   secure_boot: ""
-  uefi_kvm: ""                    # so is `firmware: uefi`
+  uefi_kvm: ""                    # `firmware: uefi` is refused
   uefi_xen: ""
   cluster: heartbeat-2
   fencing_ssh: stonith at
