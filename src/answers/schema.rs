@@ -191,23 +191,24 @@ const HEAD: &str = "\
 
 <!-- Generated from src/answers/fields.rs: `make docs` writes it. -->
 
-Everything hapair needs to know, in YAML. `hapair ask` asks for it and writes a complete file;
-`hapair schema` prints a JSON Schema for editors.
+The answers file is a YAML file that describes the pair and its VMs. `hapair ask` asks you questions and writes a
+complete answers file. `hapair schema` prints a JSON Schema of the file for editors.
 
 - Unknown keys are errors. All problems are reported at once, each with its line and column (exit code 3).
 - Values are used exactly as typed: `no`, `0123` and `1e3` stay text.
-- A size is a number followed by K, M, G or T: `8G` is 8 times 1024 times 1024 times 1024 bytes (`8 GB` and `8GiB` mean
-  the same). Keywords may be in upper or lower case, and a release may be given by its name (`bookworm`, `Debian 12`).
-- Secrets are best given as `env:NAME` (an environment variable) or `file:PATH` (a file, relative to
-  the answers file). Clear text is accepted too, with a warning if other users can read the file.
-  Put it in single quotes then, and double any apostrophe in it: `#`, `!`, `&`, `,` and others have a meaning in YAML.
-- `erase` is your consent to destroy what a device holds. No command-line option can replace it.
+- A size is a number followed by K, M, G or T: the units are powers of 1024, so `8G`, `8 GB` and `8GiB` all mean 8 GiB.
+- Keywords may be in upper or lower case, and a release may be given by its name (`bookworm`, `Debian 12`).
+- Give secrets preferably as `env:NAME` (an environment variable) or `file:PATH` (a file, relative to
+  the answers file). Clear text is accepted too, with a warning if other users can read the answers file.
+  Put a clear-text secret in single quotes, and double any apostrophe in it, because `#`, `!`, `&`, `,` and other
+  characters have a special meaning in YAML.
+- `erase` is your consent to destroy the data on a device. No command-line option can replace this key.
 ";
 
 /// The reference page of all keys, in Markdown.
 pub fn reference() -> String {
     let mut page = HEAD.to_owned();
-    table(&mut page, "", "The file", "The top-level keys.");
+    table(&mut page, "", "The file", "The top-level keys of the answers file.");
     for field in fields::all() {
         match field.kind {
             Kind::Section => section(&mut page, field, field.path),

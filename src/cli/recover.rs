@@ -37,8 +37,9 @@ pub enum RecoverCommand {
 pub enum Repair {
     /// Run the VMs on one node while the other is gone
     ///
-    /// For a node that has booted and waits for a peer that won't come back soon. Make sure that the peer is switched off. Refuses if
-    /// the peer answers, and never uses a copy that is known to be out of date.
+    /// For a node that has booted and waits for a peer that won't come back soon. Also for a peer that is off but could
+    /// not be fenced, for example because its BMC has no power. First make sure that the peer is powered off. The command
+    /// refuses to run if the peer responds, and never uses a copy that is known to be out of date.
     Alone {
         /// The node that has survived
         node: String,

@@ -344,7 +344,7 @@ impl VmCommand {
                 let keys = keys.given();
                 if keys.is_empty() && !eject {
                     return Err(WrongUsage(format!(
-                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --firmware, --os, --disk-bus, --nic-model, --cd, --tpm, --prefer, --shutdown-timeout, --after, --priority, --backup, --check or --eject; to enlarge its disk, use hapair vm grow"
+                        "nothing to change for {name}: give at least one of the options that `hapair vm change --help` lists; to enlarge a disk, use hapair vm grow"
                     )));
                 }
                 Some((name, described::VmEdit::Change { keys, eject }, None))

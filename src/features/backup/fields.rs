@@ -6,8 +6,8 @@ use crate::answers::fields::Shape::{Integer, Pattern};
 use crate::answers::fields::field::{Field, Kind, field, secret, text};
 use crate::answers::load::form::{self, Form, forms};
 
-const BACKUP: Requirement = When("`backup`");
-const S3: Requirement = When("a repository on S3");
+const BACKUP: Requirement = When("`backup` is set");
+const S3: Requirement = When("the repository is on S3");
 
 forms! {
     REPOSITORY: "a folder, sftp:..., s3:... or rest:...", Pattern("^(/|sftp:|s3:|rest:).+$"), repository::parse;
@@ -16,61 +16,114 @@ forms! {
 }
 
 pub(super) static FIELDS: &[Field] = &[
-    field("backup", Kind::Section, Optional, "Backups of all VMs with restic; a timer on each node runs them."),
+    field("backup", Kind::Section, Optional, "Backups of all VMs with restic. A timer on each node runs the backups."),
     text(
         "backup.repository",
         &REPOSITORY,
         BACKUP,
-        "A folder that both nodes mount, sftp:USER@HOST:/folder, s3:URL/BUCKET, or rest:URL.",
+        "The restic repository: a directory that both nodes mount, sftp:USER@HOST:/folder, s3:URL/BUCKET, or rest:URL.",
     ),
-    secret("backup.password", BACKUP, "What the backups are encrypted with; keep a copy outside the pair."),
+    secret(
+        "backup.password",
+        BACKUP,
+        "The password that encrypts the backups. Keep a copy of the password outside the pair.",
+    ),
     text(
         "backup.host_key",
         &form::HOST_KEY,
         Optional,
-        "Fingerprint of the SFTP server, unless root on both nodes knows its key.",
+        "Fingerprint of the SFTP server's SSH host key. Not required if root already knows that key on both nodes.",
     ),
-    secret("backup.access_key", S3, "The access key."),
-    secret("backup.secret_key", S3, "The secret key."),
-    secret("backup.login", Optional, "USER:PASSWORD for a REST server."),
-    text("backup.append_only", &form::FLAG, Default("false"), "The nodes remove nothing; another machine prunes."),
-    field("backup.copy", Kind::Section, Optional, "A second repository, which gets a copy of each backup."),
-    text("backup.copy.repository", &REPOSITORY, When("`backup.copy`"), "As `backup.repository`."),
-    secret("backup.copy.password", Optional, "Without it, `backup.password`."),
-    text("backup.copy.host_key", &form::HOST_KEY, Optional, "As `backup.host_key`."),
-    secret("backup.copy.access_key", S3, "The access key."),
-    secret("backup.copy.secret_key", S3, "The secret key."),
-    secret("backup.copy.login", Optional, "As `backup.login`."),
-    text("backup.copy.append_only", &form::FLAG, Default("false"), "As `backup.append_only`."),
+    secret("backup.access_key", S3, "The S3 access key for `backup.repository`."),
+    secret("backup.secret_key", S3, "The S3 secret key for `backup.repository`."),
+    secret("backup.login", Optional, "The login for a REST server, as USER:PASSWORD."),
+    text(
+        "backup.append_only",
+        &form::FLAG,
+        Default("false"),
+        "With `true`, the nodes never remove backups from the repository, and you prune it from another machine.",
+    ),
+    field("backup.copy", Kind::Section, Optional, "A second repository, which receives a copy of each backup."),
+    text(
+        "backup.copy.repository",
+        &REPOSITORY,
+        When("`backup.copy` is set"),
+        "The second restic repository, in the same form as `backup.repository`.",
+    ),
+    secret(
+        "backup.copy.password",
+        Optional,
+        "The password that encrypts the second repository. The default is `backup.password`.",
+    ),
+    text(
+        "backup.copy.host_key",
+        &form::HOST_KEY,
+        Optional,
+        "Fingerprint of the SSH host key of the second repository's SFTP server. Not required if root already knows that key on both nodes.",
+    ),
+    secret("backup.copy.access_key", S3, "The S3 access key for `backup.copy.repository`."),
+    secret("backup.copy.secret_key", S3, "The S3 secret key for `backup.copy.repository`."),
+    secret("backup.copy.login", Optional, "The login for the second repository's REST server, as USER:PASSWORD."),
+    text(
+        "backup.copy.append_only",
+        &form::FLAG,
+        Default("false"),
+        "With `true`, the nodes never remove backups from the second repository, and you prune it from another machine.",
+    ),
     text(
         "backup.verify",
         &form::TEST_SCHEDULE,
         Default("monthly"),
-        "How often the repository is checked and each VM's backup is booted.",
+        "How often hapair checks the repository and test-boots the backup of each VM.",
     ),
     text(
         "backup.memory",
         &form::JOB_MEMORY,
         Default("1G"),
-        "The most that one job may take. Without it, 1.5G for each TiB of storage, if that is more.",
+        "Memory limit for one backup job. The default is 1.5G for each TiB of storage, and at least 1G.",
     ),
-    text("backup.files", &form::FLAG, Default("false"), "Installs libguestfs on the nodes, for `hapair backup files`."),
+    text(
+        "backup.files",
+        &form::FLAG,
+        Default("false"),
+        "Whether to install libguestfs on the nodes, which `hapair backup files` requires.",
+    ),
     text(
         "backup.schedule",
         &form::SCHEDULE,
         Default("daily"),
-        "How often each VM is backed up; `weekly` is on Sundays.",
+        "How often each VM is backed up. `weekly` backups run on Sundays.",
     ),
-    text("backup.at", &TIME, Default("02:00"), "When, by the nodes' clock; with `hourly` only the minute counts."),
+    text(
+        "backup.at",
+        &TIME,
+        Default("02:00"),
+        "The time of day at which backups start, by the nodes' clocks. With `schedule: hourly`, only the minute is used.",
+    ),
     text(
         "backup.freeze",
         &form::FLAG,
         Default("true"),
-        "Whether a guest agent freezes the guest's file systems for a moment.",
+        "Whether the guest agent briefly freezes the guest's file systems for a backup.",
     ),
-    field("backup.keep", Kind::Section, Optional, "Which backups of each VM are kept; one rule is enough to keep one."),
-    text("backup.keep.last", &COUNT, Default("3"), "So many of the latest."),
-    text("backup.keep.daily", &COUNT, Default("7"), "The last one of so many days."),
-    text("backup.keep.weekly", &COUNT, Default("4"), "The last one of so many weeks."),
-    text("backup.keep.monthly", &COUNT, Default("6"), "The last one of so many months."),
+    field(
+        "backup.keep",
+        Kind::Section,
+        Optional,
+        "The retention rules, which apply to each VM separately. A backup is kept if at least one rule keeps it.",
+    ),
+    text("backup.keep.last", &COUNT, Default("3"), "How many of the most recent backups to keep."),
+    text("backup.keep.daily", &COUNT, Default("7"), "The number of days for which the last backup of the day is kept."),
+    text(
+        "backup.keep.weekly",
+        &COUNT,
+        Default("4"),
+        "The number of weeks for which the last backup of the week is kept.",
+    ),
+    text(
+        "backup.keep.monthly",
+        &COUNT,
+        Default("6"),
+        "The number of months for which the last backup of the month is kept.",
+    ),
 ];

@@ -124,8 +124,12 @@ enum NodeCommand {
     Files(files::Request),
     #[command(hide = true)]
     Guests { source: String, names: Vec<String> },
+    /// Authorize this node's SSH key on a host that you import VMs from; asks for that host's password
     #[command(hide = true)]
-    Login { source: String },
+    Login {
+        /// The SSH login of the host to import from
+        source: String,
+    },
     #[command(hide = true)]
     MakeRoom,
     #[command(hide = true)]

@@ -16,19 +16,53 @@ forms! {
 }
 
 pub(super) static FIELDS: &[Field] = &[
-    field("ups", Kind::Sections, Optional, "One UPS for both nodes, or one for each; the nodes watch it with NUT."),
-    text("ups[].feeds", &form::HOST_LABEL, Optional, "The node that it supplies; without this key, both."),
-    text("ups[].driver", &UPS_DRIVER, When("there is no `server`"), "Most with USB take `usbhid-ups` or `nutdrv_qx`."),
-    text("ups[].port", &UPS_PORT, Default("auto"), "Where the driver finds it; for `snmp-ups`, its address."),
+    field(
+        "ups",
+        Kind::Sections,
+        Optional,
+        "One UPS for both nodes, or one UPS for each node. The nodes monitor the UPS with NUT (Network UPS Tools).",
+    ),
+    text(
+        "ups[].feeds",
+        &form::HOST_LABEL,
+        Optional,
+        "The node that the UPS supplies. Without this key, the UPS supplies both nodes.",
+    ),
+    text(
+        "ups[].driver",
+        &UPS_DRIVER,
+        When("there is no `server`"),
+        "The NUT driver for the UPS. Most USB models use `usbhid-ups` or `nutdrv_qx`.",
+    ),
+    text(
+        "ups[].port",
+        &UPS_PORT,
+        Default("auto"),
+        "The port on which the driver finds the UPS; for `snmp-ups`, the network address of the UPS.",
+    ),
     text(
         "ups[].cable",
         &form::HOST_LABEL,
         Optional,
-        "The node with its data cable; by default the one it feeds, or the first.",
+        "The node to which the data cable of the UPS is connected. The default is the node in `feeds`, or else the first node.",
     ),
-    secret("ups[].community", Optional, "For `snmp-ups`; without it, `public`."),
-    field("ups[].options", Kind::Texts(&UPS_OPTION), Optional, "More settings of the driver, as in ups.conf(5)."),
-    text("ups[].server", &UPS_SERVER, Optional, "Instead of a driver: the UPS on another NUT server."),
-    text("ups[].user", &UPS_USER, Optional, "The login that makes `server` wait for the pair; without it, `monuser`."),
-    secret("ups[].password", Optional, "The password of that login; without it, `secret`, as on a Synology NAS."),
+    secret("ups[].community", Optional, "The SNMP community for the driver `snmp-ups`. The default is `public`."),
+    field(
+        "ups[].options",
+        Kind::Texts(&UPS_OPTION),
+        Optional,
+        "Additional settings for the driver, as described in ups.conf(5).",
+    ),
+    text("ups[].server", &UPS_SERVER, Optional, "A UPS on an external NUT server, instead of `driver`."),
+    text(
+        "ups[].user",
+        &UPS_USER,
+        Optional,
+        "The user with which the nodes log in to `server`, so that the server waits for the pair to shut down. The default is `monuser`.",
+    ),
+    secret(
+        "ups[].password",
+        Optional,
+        "The password of `user` on the NUT server. The default is `secret`, as on a Synology NAS.",
+    ),
 ];

@@ -10,11 +10,12 @@ pub fn page() -> String {
     let mut page = String::from(
         "# The preflight\n\n\
          <!-- Generated from src/diagnosis/preflight/checks.rs: `make docs` writes it. -->\n\n\
-         `hapair check --answers FILE` reads both nodes, compares them with each other and with the answers file, and lets them\n\
-         talk to each other for a few seconds. It changes nothing. `hapair install` does the same before its first change. All\n\
-         findings are reported at once. An error stops the install (exit code 4, or 6 if only consent is missing), a warning does not.\n\n\
-         `--ignore NAME` drops the findings of a check. You can give it several times. The journal of an install records it, and\n\
-         a name that is not in this list is refused (exit code 2).\n\n\
+         `hapair check --answers FILE` runs the preflight checks: it inspects both nodes, compares them with each other and with the\n\
+         answers file, and tests the network between them for a few seconds. The checks change nothing. `hapair install` runs the same\n\
+         checks before its first change. All findings are reported at once. An error stops the install (exit code 4, or 6 if only your\n\
+         consent to erase a device is missing). A warning does not stop the install.\n\n\
+         `--ignore NAME` suppresses the findings of the check NAME. You can repeat the option. The install journal records which checks\n\
+         were ignored. A name that is not in the table below is refused (exit code 2).\n\n\
          | name | finding | can be ignored | what is checked | why it matters |\n|---|---|---|---|---|\n",
     );
     for check in CHECKS {
