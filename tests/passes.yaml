@@ -9,11 +9,6 @@ away-12:
   date: 2027-01-05T12:09:04Z
   seconds: 2896
   inputs: 0ca8da69355e7a48
-away-13:
-  commit: 10b9b588
-  date: 2027-01-05T13:27:38Z
-  seconds: 2872
-  inputs: a8c453ef448764b6
 backup-fire:
   commit: ecf46666
   date: 2027-01-03T04:19:45Z
@@ -59,21 +54,11 @@ by-hand:
   date: 2027-01-01T21:23:16Z
   seconds: 1659
   inputs: d9a5d4e2fb5da0f2
-command-line:
-  commit: 26426c58
-  date: 2027-01-01T15:26:18Z
-  seconds: 13
-  inputs: a1c88a7dbb8331b9
 cuts-12:
   commit: e2cd7163
   date: 2027-01-04T19:26:24Z
   seconds: 933
   inputs: 46f2fae5ad041046
-cuts-13:
-  commit: f8cb8fbb
-  date: 2027-01-03T14:19:02Z
-  seconds: 1487
-  inputs: c7e9a6337cab7836
 devices:
   commit: 619a67c0
   date: 2027-01-03T10:00:25Z
@@ -124,16 +109,6 @@ histories-2:
   date: 2027-01-01T23:07:17Z
   seconds: 1457
   inputs: 86c5dafe7bc52a98
-histories-3:
-  commit: 70bfa63f
-  date: 2027-01-02T00:01:13Z
-  seconds: 1571
-  inputs: 15bc536daf1f579e
-histories-4:
-  commit: 70bfa63f
-  date: 2027-01-02T00:27:59Z
-  seconds: 1605
-  inputs: 6b829c8f35220bc4
 hot-swap:
   commit: 3354bfcd
   date: 2027-01-07T17:00:51Z
@@ -169,21 +144,6 @@ installed-12:
   date: 2027-01-04T09:23:07Z
   seconds: 2813
   inputs: f9d18d6b39983858
-installed-13:
-  commit: 24d72e81
-  date: 2027-01-05T09:38:54Z
-  seconds: 2678
-  inputs: 070fd3329829e538
-kill-actions:
-  commit: 2a7ad5a4
-  date: 2027-01-04T02:37:57Z
-  seconds: 4860
-  inputs: 915faf57527f3214
-kill-packages:
-  commit: '78449135'
-  date: 2027-01-03T07:23:34Z
-  seconds: 1395
-  inputs: 1a328df3eece4a77
 kills:
   commit: a3210173
   date: 2027-01-01T21:13:16Z
@@ -199,11 +159,6 @@ large-pool:
   date: 2027-01-01T10:41:06Z
   seconds: 592
   inputs: e893ff7572097146
-levels-12:
-  commit: c6733dff
-  date: 2027-01-04T05:10:58Z
-  seconds: 1873
-  inputs: 7f13d73bd9470b02
 levels-13:
   commit: 3f78d011
   date: 2027-01-04T05:45:51Z
@@ -239,51 +194,26 @@ own-configuration:
   date: 2027-01-02T22:32:41Z
   seconds: 2167
   inputs: 6b002c44b0e98b74
-own-configuration-ocfs2:
-  commit: ecf46666
-  date: 2027-01-03T03:48:23Z
-  seconds: 2353
-  inputs: 618a68cb491697e9
 own-kernel:
   commit: 0f61a5d9
   date: 2027-01-05T03:57:28Z
   seconds: 1609
   inputs: 4c462fc6c2f3a99b
-per-vm-12:
-  commit: '78449135'
-  date: 2027-01-03T06:15:18Z
-  seconds: 1182
-  inputs: dc79d0fe117cdb23
 per-vm-13:
   commit: '78449135'
   date: 2027-01-03T06:30:59Z
   seconds: 940
   inputs: 990f13baf34366cb
-power-cluster:
-  commit: 9a950306
-  date: 2027-01-03T16:54:51Z
-  seconds: 1381
-  inputs: ec1dac899a5eea46
 power-disks:
   commit: 205be4ed
   date: 2027-01-03T17:49:36Z
   seconds: 1852
   inputs: 881b7e948322227f
-power-mount:
-  commit: 0e0dd638
-  date: 2027-01-03T18:20:50Z
-  seconds: 1873
-  inputs: c6ccfa718fa7c1d1
 power-packages:
   commit: 04a576d7
   date: 2027-01-04T07:02:56Z
   seconds: 1668
   inputs: 0576f52246cacc94
-power-vms:
-  commit: a6afa7c8
-  date: 2027-01-03T16:31:49Z
-  seconds: 1753
-  inputs: 3e4342bbdbfc70ef
 real-servers:
   commit: 6cada13c
   date: 2027-01-01T19:05:50Z
@@ -299,11 +229,6 @@ rehearse:
   date: 2027-01-01T21:35:39Z
   seconds: 742
   inputs: 927e4dff74e3f8de
-rehearse-kvm:
-  commit: 7610f8a6
-  date: 2027-01-05T00:12:57Z
-  seconds: 2929
-  inputs: 4eb9d18a80c55c9e
 rehearse-xen:
   commit: 6cada13c
   date: 2027-01-01T20:44:00Z
@@ -354,71 +279,21 @@ slow-stop-ocfs2:
   date: 2027-01-02T05:13:52Z
   seconds: 248
   inputs: ecb81b86370da6a1
-soak-12:
-  commit: cedd0329
-  date: 2027-01-05T03:04:47Z
-  seconds: 1938
-  inputs: f960d8ac16960823
-soak-1a:
-  commit: 176d374a
-  date: 2027-01-04T10:24:31Z
-  seconds: 1865
-  inputs: 3805bfcc320ca857
-soak-1b:
-  commit: 2933a563
-  date: 2027-01-04T10:49:02Z
-  seconds: 1470
-  inputs: 51fdb1d6f3f71f78
 soak-2a:
   commit: 05c11d06
   date: 2027-01-04T11:04:16Z
   seconds: 914
   inputs: 6560103e9be24183
-soak-2b:
-  commit: cff59063
-  date: 2027-01-04T11:25:40Z
-  seconds: 1282
-  inputs: 0cafe15b4edfc546
-soak-3a:
-  commit: a5cc816e
-  date: 2027-01-04T12:06:22Z
-  seconds: 2441
-  inputs: fa602270f5f0495a
-soak-3b:
-  commit: 360e92a7
-  date: 2027-01-04T12:28:56Z
-  seconds: 1353
-  inputs: 49e1042243d31ba5
 soak-49:
   commit: 19b4a0e3
   date: 2027-01-05T03:30:39Z
   seconds: 1551
   inputs: 6896d71a6cb24c5d
-soak-4a:
-  commit: e44d8d1b
-  date: 2027-01-05T04:34:12Z
-  seconds: 2198
-  inputs: c1b9219ed39684d9
 soak-4b:
   commit: 51f63025
   date: 2027-01-05T04:56:52Z
   seconds: 1358
   inputs: 7a2989ba0a98a50b
-soak-5:
-  commit: 3f53ffdc
-  date: 2027-01-04T18:21:17Z
-  seconds: 573
-  inputs: db4af126c7f1aad9
-soak-57:
-  commit: d61247fc
-  date: 2027-01-05T10:21:02Z
-  seconds: 2526
-  inputs: 0bb73adc263fa2c3
-soak-7:
-  commit: 4818cb79
-  date: 2027-01-02T09:13:55Z
-  seconds: 1021
-  inputs: 8fefa1154dde9ba9
 soak-power:
   commit: 670f93b4
   date: 2027-01-01T09:50:59Z
@@ -519,36 +394,11 @@ wizard:
   date: 2027-01-01T20:55:36Z
   seconds: 627
   inputs: bd779847376b6884
-xen-by-hand:
-  commit: bde65558
-  date: 2027-01-02T14:14:36Z
-  seconds: 9426
-  inputs: df58cf586e1ffb85
 xen-guest:
   commit: debceacb
   date: 2027-01-04T21:55:59Z
   seconds: 644
   inputs: 295d9cda5004a4d0
-xen-on-node:
-  commit: 20cdad08
-  date: 2027-01-02T08:56:25Z
-  seconds: 7276
-  inputs: a471fe62ba70ad88
-xen-power-boot:
-  commit: eefaf1d4
-  date: 2027-01-04T20:38:50Z
-  seconds: 1639
-  inputs: 73ae150edfe1b273
-xen-power-vms:
-  commit: fcf4834a
-  date: 2027-01-04T22:32:19Z
-  seconds: 2179
-  inputs: 35c22501b00c3e7e
-xen-sbd:
-  commit: 513a610e
-  date: 2027-01-02T21:28:33Z
-  seconds: 5908
-  inputs: 6622150cb5710d95
 xen-sbd-outages:
   commit: 82de84ef
   date: 2027-01-04T21:45:14Z

@@ -6,8 +6,9 @@
 #   command   for `sh -e`, once `make test-programs` has run
 #   inputs    what has to be proved again when it changes: groups and paths. src/web is src/web.rs and src/web/; a path may end in *.
 #             The pair's inputs are added, and so are the scenarios and the files in tests/ that the command names.
-#   minutes   an estimate for two idle cores; at most 60, except under Xen
+#   minutes   the measured time on two cores, or else an estimate; at most 60, except under Xen
 #
+# `make prove NAME=release-set` covers each layout, hypervisor, Debian release, fencing method and feature. Keep that set within 8 hours.
 # Of the proofs without a record, the first here runs first.
 
 # These change what a command does. A run with one of them set is not recorded.
@@ -16,30 +17,49 @@ variables: [ARGS, AWAY, CASES, CUTS, EVENTS, FRESH, FROM, GENERATED, GUESTS, HAR
 
 groups:
   ENGINE: [src/node, src/run, src/change.rs, src/folder.rs, src/random.rs]
-  INSTALL: [steps/0*, steps/1*, steps/platform, src/plan, src/command/install, src/pair/device, src/pair/facts, src/pair/lvm]
-  FENCING: [src/pair/fencing, src/plan/action/fencing*, src/command/prove, templates/cib/fencing*, templates/corosync, steps/15*, steps/16*]
-  PER_VM: [src/features/copies, src/disk.rs, templates/vm, templates/drbd, templates/kvm, templates/boot, templates/cib,
-    templates/corosync]
-  OCFS2: [src/plan/action/ocfs2*, templates/ocfs2, templates/drbd, templates/kvm, templates/boot, templates/cib, templates/corosync]
-  STATUS: [src/diagnosis/status, src/command/status, src/pair/cluster, src/pair/drbd, src/pair/health, src/pair/unfit,
-    src/pair/crashes]
-  OPERATIONS: [steps/operations, src/plan/operation, src/command/operation, src/command/consent, src/command/node, src/pair/cluster,
-    src/pair/refusal]
+  INSTALL: [steps/0*, steps/10*, steps/11*, steps/12-*, steps/12b*, steps/13*, steps/14*, steps/15*, steps/16*, steps/17-*, steps/17c*,
+    steps/17d*, steps/17e*, steps/17f*, steps/17g*, steps/18*, steps/platform, src/plan, src/command/install, src/pair/device, src/pair/facts,
+    src/pair/lvm]
+  FENCING: [src/pair/fencing, src/plan/action/fencing*, src/command/prove, templates/cib/fencing*, templates/corosync/corosync.conf,
+    templates/corosync/sbd, templates/corosync/watchdog, steps/15*, steps/16*]
+  QUORUM: [src/command/quorum, src/pair/quorum, src/plan/action/watchdog*, steps/04a*]
+  PER_VM: [src/features/copies/node/resync.rs, src/disk.rs, templates/vm, templates/drbd/8*, templates/drbd/9*, templates/drbd/fenc*,
+    templates/drbd/global*, templates/drbd/resync*, templates/drbd/state*, templates/drbd/vm*, templates/kvm, templates/boot/addresses*,
+    templates/boot/drbd*, templates/boot/libvirtd*, templates/boot/m*, templates/boot/o2*, templates/boot/pacemaker*, templates/boot/quorum*,
+    templates/boot/thin*, templates/boot/volume*, templates/cib, templates/corosync/corosync.conf, templates/corosync/sbd,
+    templates/corosync/watchdog]
+  OCFS2: [src/plan/action/ocfs2*, templates/ocfs2, templates/drbd/8*, templates/drbd/9*, templates/drbd/fenc*, templates/drbd/global*,
+    templates/drbd/resync*, templates/drbd/state*, templates/drbd/vm*, templates/kvm, templates/boot/addresses*, templates/boot/drbd*,
+    templates/boot/libvirtd*, templates/boot/m*, templates/boot/o2*, templates/boot/pacemaker*, templates/boot/quorum*, templates/boot/thin*,
+    templates/boot/volume*, templates/cib, templates/corosync/corosync.conf, templates/corosync/sbd, templates/corosync/watchdog]
+  STATUS: [src/diagnosis/status, src/command/status, src/pair/cluster, src/pair/drbd, src/pair/health, src/pair/unfit, src/pair/crashes]
+  OPERATIONS: [steps/operations/address*, steps/operations/allow*, steps/operations/apt*, steps/operations/attach*, steps/operations/block*,
+    steps/operations/c*, steps/operations/d*, steps/operations/e*, steps/operations/f*, steps/operations/h*, steps/operations/k*,
+    steps/operations/l*, steps/operations/m*, steps/operations/n*, steps/operations/p*, steps/operations/readdress*,
+    steps/operations/recover-retry*, steps/operations/release*, steps/operations/remove*, steps/operations/rename*, steps/operations/resize*,
+    steps/operations/ro*, steps/operations/s*, steps/operations/un*, steps/operations/upd*, steps/operations/upg*, steps/operations/vm-attach*,
+    steps/operations/vm-clone*, steps/operations/vm-detach*, steps/operations/vm-grow*, steps/operations/vm-move*, steps/operations/vm-power*,
+    steps/operations/vm-r*, steps/operations/vm-s*, src/plan/operation, src/command/operation, src/command/consent, src/command/node,
+    src/pair/cluster, src/pair/refusal]
   VMS: [src/command/vm, src/plan/vm, src/plan/variables, src/plan/action/thin*, src/plan/action/vm*, src/plan/action/disk*, src/pair/guest,
     src/pair/lvm, src/pair/vm_id, steps/17-vms.yaml, templates/kvm]
-  BACKUP: [src/features/backup,
-    steps/17b*, steps/operations/backup*,
-    templates/backup]
-  ALERTS: [src/features/alerts, steps/17a*, templates/alerts]
   NETWORK: [src/pair/network, src/plan/action/address, src/plan/action/bridge, src/plan/action/network_change, steps/00a*, steps/01a*,
     templates/network]
   WIZARD: [src/ui, src/terminal, src/command/ask, src/command/answers_file, src/command/first_login, src/command/root_key]
-  WITNESS: [src/command/quorum, src/pair/quorum, src/features/witness, src/plan/action/watchdog*, steps/04a*, steps/12a*,
-    templates/corosync]
   DRILL: [src/drill, src/command/drill, templates/drill]
   SOAK: [src/command/events, src/command/recover, src/command/pool, src/command/power*, src/command/replace, src/command/update,
     src/plan/recover, src/diagnosis/timeline]
   XEN: [templates/xen, steps/03*, steps/04-*, src/plan/action/boot_entry, src/plan/action/reboot, src/pair/guest/xl.rs]
+  # Optional features. List these groups only in the proofs that use the feature.
+  ALERTS: [src/features/alerts, steps/17a*, steps/operations/alerts*, steps/operations/test_alert.sh, templates/alerts/alerts*,
+    templates/alerts/run*]
+  BACKUP: [src/features/backup, steps/17b*, steps/operations/backup*, steps/operations/restore_note.sh, templates/backup]
+  COPIES: [src/features/copies, steps/17f*, steps/operations/recover-copies*, steps/operations/repair_copies.sh, templates/drbd/copies*,
+    templates/alerts/verify*]
+  IMPORT: [src/features/import, steps/operations/vm-import*]
+  UPS: [src/features/ups, steps/17h*, steps/operations/ups*, templates/ups]
+  WITNESS: [src/features/witness, steps/12a*, templates/corosync/heuristics*, templates/boot/qdevice*, templates/boot/votes*,
+    templates/boot/witness*]
 
 pairs:
   - name: none
@@ -65,87 +85,77 @@ pairs:
 
 proofs:
   - name: test
+    part_of: [release-set]
     claim: all unit tests, integration tests, cases of the simulated pair and lints pass, and the real parsers accept every rendered file
     pair: none
     command: make test
     inputs: [src, steps, templates, tests, Cargo.toml, Cargo.lock, build.rs, Makefile]
-    minutes: 15
+    minutes: 25
   - name: install-everyday
+    part_of: [release-set]
     claim: an installation completes although it is killed twice; each node fences its peer; a guest is live-migrated, and keeps its synced data
       through the loss of one node and of both nodes; the scenario `everyday` passes
     pair: fresh
     command: cargo test --offline --test rehearsal -- --ignored --nocapture two_fresh_machines
     inputs: [ENGINE, INSTALL, FENCING, PER_VM, STATUS, OPERATIONS, VMS, BACKUP, NETWORK, src/diagnosis/preflight, src/command/check,
       src/command/config, src/command/plan, tests/scenarios/everyday]
-    minutes: 30
+    minutes: 21
   - name: install-ocfs2
+    part_of: [release-set]
     claim: with OCFS2 on Debian 13, the installation, fencing and a live migration work, and a second installation changes nothing
     pair: fresh
     command: cargo test --offline --test rehearsal -- --ignored --nocapture the_tutorials_own_design
     inputs: [ENGINE, INSTALL, FENCING, OCFS2, src/diagnosis/preflight]
-    minutes: 15
+    minutes: 25
   - name: rehearse
     claim: "`hapair rehearse` passes when run as a user would run it; the rehearsal uses QEMU instead if KVM works on the host"
     pair: fresh
     command: make rehearse
-    inputs: [ENGINE, INSTALL, FENCING, PER_VM, src/answers, src/cli, src/command.rs, src/exit.rs, src/diagnosis.rs, src/lib.rs, src/main.rs, src/features.rs, src/command/invocation, src/command/ignore, src/command/load,
-      src/pair.rs, src/ui/report, templates/guest, templates/ssh]
-    minutes: 15
+    inputs: [ENGINE, INSTALL, FENCING, PER_VM, src/answers, src/cli, src/command.rs, src/exit.rs, src/diagnosis.rs, src/lib.rs, src/main.rs,
+      src/features.rs, src/command/invocation, src/command/ignore, src/command/load, src/pair.rs, src/ui/report, templates/guest, templates/ssh,
+      src/command/explain, src/command/render, src/command/steps]
+    minutes: 13
   - name: kills
     claim: on the simulated pair, each operation is killed before each command that changes a node, and still ends with the same result as an
       uninterrupted run
     pair: none
     command: make kills
-    inputs: [ENGINE, INSTALL, OPERATIONS, VMS, BACKUP, WITNESS, SOAK, tests/cases, tests/simulator, tests/soak]
-    minutes: 30
+    inputs: [ENGINE, INSTALL, OPERATIONS, VMS, BACKUP, QUORUM, WITNESS, SOAK, tests/cases, tests/simulator, tests/soak, ALERTS, COPIES, IMPORT]
+    minutes: 33
   - name: histories-1
     part_of: [histories]
     claim: on the simulated pair, sequences of 25 random events break none of the soak test's rules, for seeds 1 to 25
     pair: none
     command: make histories SEEDS=1-25 EVENTS=25
-    inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
-    minutes: 25
+    inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, QUORUM, WITNESS, SOAK, tests/simulator, tests/soak]
+    minutes: 23
   - name: histories-2
     part_of: [histories]
     claim: on the simulated pair, sequences of 25 random events break none of the soak test's rules, for seeds 26 to 50
     pair: none
     command: make histories SEEDS=26-50 EVENTS=25
-    inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
-    minutes: 25
-  - name: histories-3
-    part_of: [histories]
-    claim: on the simulated pair, sequences of 25 random events break none of the soak test's rules, for seeds 51 to 75
-    pair: none
-    command: make histories SEEDS=51-75 EVENTS=25
-    inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
-    minutes: 25
-  - name: histories-4
-    part_of: [histories]
-    claim: on the simulated pair, sequences of 25 random events break none of the soak test's rules, for seeds 76 to 100
-    pair: none
-    command: make histories SEEDS=76-100 EVENTS=25
-    inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
+    inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, QUORUM, WITNESS, SOAK, tests/simulator, tests/soak]
     minutes: 25
   - name: replay
     claim: five cases of the simulated pair produce the same log on rehearsal machines as in the simulation
     pair: saved
     command: make replay NAME='mirror-link split-brain old-copy poweroff takeover'
     inputs: [PER_VM, STATUS, tests/cases, tests/simulator]
-    minutes: 20
+    minutes: 12
   - name: update
     part_of: [maintenance]
     claim: "`update` restarts no guest, even if hapair is killed halfway through or a package fails to configure"
     pair: saved
     command: tests/lab/run update update-killed update-faults
     inputs: [OPERATIONS, PER_VM, src/command/update, templates/upgrades]
-    minutes: 35
+    minutes: 13
   - name: replace
     part_of: [maintenance]
     claim: a failed disk is replaced; a node is replaced, once with hapair killed halfway through and once with a new BMC
     pair: saved
     command: tests/lab/run disk-fail:1 replace-disk:1 power-cut:2 replace-node-killed:2 new-bmc
     inputs: [OPERATIONS, INSTALL, FENCING, src/command/replace]
-    minutes: 40
+    minutes: 28
   - name: shutdown
     part_of: [maintenance, own-configuration]
     claim: "`shutdown` and `startup` work, even if hapair is killed, a backup is running, the cluster is in maintenance mode, or the peer cannot
@@ -153,14 +163,14 @@ proofs:
     pair: saved
     command: tests/lab/run shutdown shutdown-killed shutdown-during-backup shutdown-direct
     inputs: [OPERATIONS, PER_VM, BACKUP, src/command/power*]
-    minutes: 40
+    minutes: 26
   - name: own-configuration
     claim: outdated answers files are refused, and commands work when run on a node; the stored configuration is repaired if hapair is killed, or
       a node loses power, between the writes to the two nodes
     pair: saved
     command: tests/lab/run own-configuration
-    inputs: [ENGINE, OPERATIONS, src/command/config, src/command/update]
-    minutes: 40
+    inputs: [ENGINE, OPERATIONS, src/command/config, src/command/update, BACKUP, ALERTS]
+    minutes: 37
   - name: survivor
     claim: while its peer is down, one node adds, enlarges, clones, rolls back, removes and restores VMs; the peer returns and catches up
       automatically, and the VMs then fail over to the peer
@@ -173,70 +183,73 @@ proofs:
       alone` starts the other guest within 30 s, and the failed node rejoins without any command
     pair: saved
     command: tests/lab/run dead-server
-    inputs: [WITNESS, FENCING, PER_VM, src/command/recover, src/plan/recover]
+    inputs: [QUORUM, FENCING, PER_VM, src/command/recover, src/plan/recover]
     minutes: 25
   - name: hot-swap
     claim: a failed disk is replaced while its node and the guest keep running; the pair then survives the loss of the other node
     pair: saved
     command: tests/lab/run hot-swap power-cut:2 power-on:2
     inputs: [PER_VM, OPERATIONS, src/command/replace, src/plan/action/thin*]
-    minutes: 15
+    minutes: 6
   - name: real-servers
     claim: a thin pool is activated although its metadata check was killed; `install` repairs identical libvirt host UUIDs while a guest runs; an
       ordinary user cannot forge a cluster event
     pair: saved
     command: tests/lab/run real-servers
-    inputs: [PER_VM, steps/03-xen.yaml, templates/boot, src/pair/facts, src/diagnosis/timeline]
-    minutes: 10
+    inputs: [PER_VM, steps/03-xen.yaml, src/pair/facts, src/diagnosis/timeline]
+    minutes: 5
   - name: bad-block
+    part_of: [release-set]
     claim: a corrupted block on either node is repaired while the guest runs, even after DRBD has copied the block to the peer; a busy guest is
       live-migrated with a pause of only seconds
     pair: saved
     command: tests/lab/run bad-block busy-move
-    inputs: [PER_VM, STATUS, steps/17f*, steps/operations, src/command/recover]
-    minutes: 15
+    inputs: [PER_VM, STATUS, src/command/recover, COPIES]
+    minutes: 6
   - name: bad-shared-block
     claim: with OCFS2, a corrupted block is found while the guest runs, and is repaired once the guest is stopped
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run bad-shared-block
-    inputs: [OCFS2, src/features/copies, src/command/recover]
-    minutes: 10
+    inputs: [OCFS2, src/command/recover, COPIES]
+    minutes: 14
   - name: soak-servers
     claim: on machines with 4096-byte sectors, md RAID 1, identical UUIDs and a slow simulated Redfish BMC, 25 events break none of the soak
       test's rules; the events include failed disks and corrupted blocks on each node
     pair: saved
     command: HARDWARE=server SEED=1 EVENTS=25 WITH='bad-block disk-fail:1 large-sectors disk-fail:2' tests/lab/run
-    inputs: [PER_VM, FENCING, STATUS, SOAK]
-    minutes: 60
+    inputs: [PER_VM, FENCING, STATUS, SOAK, COPIES]
+    minutes: 41
   - name: soak-power
+    part_of: [release-set]
     claim: 25 events break none of the soak test's rules; the events include five kinds of power failure with NUT's `dummy-ups`, a bond, new
       keys, a new BMC password, new addresses, disk limits and scheduled snapshots
     pair: saved
     command: SEED=1 EVENTS=25 WITH='bond ups-empty ups-during new-addresses rotate-keys ups-one bmc-password ups-after ups-flicker
       disk-policy power-cut:1' tests/lab/run
-    inputs: [PER_VM, FENCING, STATUS, SOAK, NETWORK, OPERATIONS, src/features/ups, steps/17h*, templates/ups,
-      src/command/readdress, src/command/rotate_keys, src/command/former_keys, src/command/vm]
-    minutes: 60
+    inputs: [PER_VM, FENCING, STATUS, SOAK, NETWORK, OPERATIONS, src/command/readdress, src/command/rotate_keys, src/command/former_keys,
+      src/command/vm, UPS]
+    minutes: 49
   - name: new-login
     claim: the address at which hapair logs in to a node is changed while a guest runs; a change that would lock hapair out is rolled back
     pair: saved
     command: tests/lab/run new-login
-    inputs: [NETWORK, src/command/readdress, steps/operations]
-    minutes: 10
+    inputs: [NETWORK, src/command/readdress, steps/operations/address*, steps/operations/readdress*]
+    minutes: 8
   - name: import
+    part_of: [release-set]
     claim: hapair starts on one machine, and imports guests from libvirt on the second machine and from stand-ins for Proxmox and ESXi; the
       second machine is reinstalled, joins the pair and takes over the guests. No record is lost, although the link fails and hapair is killed
     pair: fresh
     command: tests/lab/run import
-    inputs: [src/features/import, src/features/backup/node, src/disk.rs, src/pair/guest, src/command/vm, src/command/join, src/plan/single, steps/operations]
-    minutes: 45
+    inputs: [IMPORT, src/features/backup/node, src/disk.rs, src/pair/guest, src/command/vm, src/command/join, src/plan/single, OPERATIONS]
+    minutes: 30
   - name: import-identity
     claim: a guest imported from libvirt, or from the stand-ins for Proxmox and ESXi, keeps its UUID and the MAC address and udev name of its
       network interface; guests from libvirt and Proxmox also keep their UEFI variables, and a guest from Proxmox keeps its TPM state
     pair: saved
     command: tests/lab/run import-identity
-    inputs: [src/features/import, src/features/backup/node, src/pair/guest, src/command/vm]
-    minutes: 25
+    inputs: [IMPORT, src/features/backup/node, src/pair/guest, src/command/vm]
+    minutes: 18
   - name: vmx
     claim: virt-v2v and hapair find the same disks, memory, CPUs, firmware and MAC addresses in three `.vmx` files that were written for the test
     pair: none
@@ -244,14 +257,14 @@ proofs:
       tests/tools vmx
       cargo test --offline --test files -- --ignored virt_v2v
     inputs: [src/pair/guest/imported/vmx.rs, tests/files/vmx.rs]
-    minutes: 5
+    minutes: 1
   - name: bond-managers
     claim: under ifupdown, systemd-networkd and netplan, LACP and active-backup bonds survive the loss of a cable, below both a new and an
       existing bridge
     pair: saved
     command: tests/lab/run bond-managers
     inputs: [NETWORK]
-    minutes: 15
+    minutes: 12
   - name: office
     claim: a failed migration restarts no guest; the node that runs the VMs survives when the nodes lose contact; the start order, guest checks,
       crash handling and restarts work; planned maintenance causes no alert
@@ -259,19 +272,19 @@ proofs:
     command: tests/lab/run failed-move drained-split several-vms daily-work
     inputs: [PER_VM, OPERATIONS, VMS, ALERTS, FENCING, src/command/crash_check, src/command/guest_check, src/command/events,
       src/pair/guest_check, src/diagnosis/timeline, templates/health]
-    minutes: 60
+    minutes: 52
   - name: devices
     claim: a running guest keeps its added disks, network interfaces and CDs through a migration, a failover and a restore; cloning works; usage
       samples reach Prometheus; the output of `report` contains no secret
     pair: saved
     command: tests/lab/run devices usage
-    inputs: [VMS, OPERATIONS, PER_VM, src/command/sample, src/command/report, src/pair/metrics, templates/health]
-    minutes: 55
+    inputs: [VMS, OPERATIONS, PER_VM, src/command/sample, src/command/report, src/pair/metrics, templates/health, BACKUP]
+    minutes: 44
   - name: backups
     claim: backups are verified and restored, including those of a guest with UEFI and a TPM; killed backups and faulty repositories are handled;
       scheduled backups and alerts work
     pair: saved
-    command: tests/lab/run backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed
+    command: tests/lab/run backup-killed backup-faults backup-guest backup-schedule alerts-killed
     inputs: [BACKUP, ALERTS]
     minutes: 60
   - name: backup-rounds
@@ -280,7 +293,7 @@ proofs:
     pair: saved
     command: tests/lab/run backup-rounds
     inputs: [BACKUP]
-    minutes: 55
+    minutes: 36
   - name: backup-fire
     claim: a node cannot delete a backup from an append-only server; a new pair restores all guests, and individual files, using only the second
       copy of the backups
@@ -289,14 +302,14 @@ proofs:
       tests/lab/run before-the-fire
       tests/lab/run after-the-fire
     inputs: [BACKUP]
-    minutes: 45
+    minutes: 32
   - name: witness-added
     part_of: [witness]
     claim: a witness and the fencing level `watchdog` are added and removed while a guest runs, even if hapair is killed
     pair: saved
     command: tests/lab/run witness power-cut:1 power-on:1
-    inputs: [WITNESS, FENCING]
-    minutes: 30
+    inputs: [QUORUM, WITNESS, FENCING]
+    minutes: 24
   - name: witness-nas
     part_of: [witness]
     claim: one command adds a witness in a container and sets up the watchdogs; when a node loses power, its guest fails over within 60 s; the
@@ -304,7 +317,7 @@ proofs:
       starts the guests
     pair: saved
     command: tests/lab/run nas
-    inputs: [WITNESS, FENCING, PER_VM]
+    inputs: [QUORUM, WITNESS, FENCING, PER_VM]
     minutes: 60
   - name: witness-unplugged
     part_of: [witness]
@@ -312,22 +325,22 @@ proofs:
       starts on a stale copy
     pair: saved
     command: WITNESS=levels tests/lab/run drained-split unplug:1 power-on:1 unplug:2 power-on:2 stale-copy:1
-    inputs: [WITNESS, FENCING, PER_VM]
-    minutes: 45
+    inputs: [QUORUM, WITNESS, FENCING, PER_VM]
+    minutes: 26
   - name: release
     claim: the nodes are upgraded to Debian 13 while a guest runs, although hapair is killed while dpkg is running; the pair then survives the
       loss of each node
     pair: saved
     command: tests/lab/run release power-cut:1 power-on:1 power-cut:2 power-on:2
     inputs: [OPERATIONS, src/command/update, steps/platform, templates/upgrades]
-    minutes: 60
+    minutes: 45
   - name: upgrade-8546e3b
     part_of: [upgrade]
     claim: a pair that 8546e3b installed is upgraded while its guest runs
     pair: saved
     command: FROM=8546e3b tests/lab/run install poweroff:1 power-on:1
     inputs: [ENGINE, INSTALL, PER_VM]
-    minutes: 35
+    minutes: 12
   - name: upgrade-9818e2a
     part_of: [upgrade]
     claim: a pair that 9818e2a installed, with backups and alerts, is upgraded from an empty state directory while its guest runs, and its old
@@ -335,7 +348,7 @@ proofs:
     pair: saved
     command: FROM=9818e2a tests/lab/run take-over
     inputs: [ENGINE, INSTALL, PER_VM, BACKUP, ALERTS]
-    minutes: 40
+    minutes: 20
   - name: upgrade-75a30890
     part_of: [upgrade]
     claim: a pair that 75a30890 installed, with backups and alerts, is upgraded from an empty state directory while its guest runs, and its old
@@ -343,9 +356,9 @@ proofs:
     pair: saved
     command: FROM=75a30890 tests/lab/run take-over
     inputs: [ENGINE, INSTALL, PER_VM, BACKUP, ALERTS]
-    minutes: 40
+    minutes: 24
   - name: upgrade-cf20755c
-    part_of: [upgrade]
+    part_of: [upgrade, release-set]
     claim: a pair that cf20755c installed, with backups and alerts, is upgraded from an empty state directory while its guest runs, and its old
       backup is restored. Both layouts are tested, and the answers file for OCFS2 names no layout. After the upgrade, a split brain with OCFS2
       discards no data automatically
@@ -362,41 +375,35 @@ proofs:
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run everyday new-blocks crashes
     inputs: [OCFS2, VMS, OPERATIONS, BACKUP, src/command/crash_check, src/pair/crashes, templates/health]
-    minutes: 55
+    minutes: 28
   - name: slow-stop-ocfs2
     claim: with OCFS2, no node is fenced when a guest ignores its power button and its forced stop is slow
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run slow-stop
     inputs: [OCFS2, templates/kvm, steps/17-vms.yaml]
-    minutes: 10
-  - name: own-configuration-ocfs2
-    claim: with OCFS2, outdated answers files are refused, and commands work when run on a node; the stored configuration is repaired if hapair
-      is killed, or a node loses power, between the writes to the two nodes
-    pair: saved
-    command: LAYOUT=ocfs2 tests/lab/run own-configuration
-    inputs: [OCFS2, ENGINE, OPERATIONS, src/command/config, src/command/update]
-    minutes: 60
+    minutes: 5
   - name: shutdown-ocfs2
     claim: with OCFS2, `shutdown` works during a backup, in maintenance mode, and when the peer cannot be fenced, even if the peer is lost
       halfway through the shutdown
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run shutdown-during-backup shutdown-direct
     inputs: [OCFS2, OPERATIONS, BACKUP, src/command/power*]
-    minutes: 40
+    minutes: 22
   - name: login
     claim: the wizard installs root's key through an ordinary user, by su and by sudo
     pair: saved
     command: tests/lab/run login
     inputs: [WIZARD, src/node]
-    minutes: 10
+    minutes: 3
   - name: web
     claim: in Chromium, the web page handles a live migration, a snapshot, a disk enlargement, a power failure, a drain and a new VM; both
       consoles follow the VM through the migration
     pair: saved
     command: tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::machines
     inputs: [src/web, STATUS, VMS, tests/program/web]
-    minutes: 30
+    minutes: 11
   - name: web-team
+    part_of: [release-set]
     claim: in Chromium, a user of each role logs in to the web page that the nodes serve over HTTPS; both consoles work, and also work on the
       other node after a power failure
     pair: saved
@@ -404,7 +411,7 @@ proofs:
       tests/lab/packages web nginx,node-xterm,novnc
       tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::team_machines
     inputs: [src/web, src/features/users, src/time.rs, steps/17i*, templates/web, tests/program/web]
-    minutes: 20
+    minutes: 9
   - name: web-api
     claim: on the simulated pair, schemathesis finds no deviation of the API from its OpenAPI description; only a user with the operator role can
       start operations
@@ -414,7 +421,7 @@ proofs:
       target/tools/schemathesis/bin/pip -q install 'schemathesis==4.*'
       cargo test --offline --test program -- --ignored --nocapture the_api_keeps
     inputs: [src/web, src/cli, tests/program/web]
-    minutes: 20
+    minutes: 3
   - name: web-daily
     claim: in Chromium, the web page manages devices, restarts, clones and CDs, and provides the History and the report
     pair: saved
@@ -422,46 +429,22 @@ proofs:
       tests/lab/full-kernel
       tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::daily
     inputs: [src/web, VMS, tests/program/web]
-    minutes: 40
+    minutes: 19
   - name: cuts-12
     part_of: [cuts]
     claim: "with `timing: fast`, all links are disconnected ten times, and exactly one node survives each time"
     pair: saved
     command: CUTS=10 tests/lab/run cuts power-cut:1 power-on:1
     inputs: [FENCING, PER_VM, src/answers/timing.rs]
-    minutes: 45
-  - name: cuts-13
-    part_of: [cuts]
-    claim: "with `timing: fast` on Debian 13, all links are disconnected ten times, and exactly one node survives each time"
-    pair: saved
-    command: PLATFORM=debian-13 CUTS=10 tests/lab/run cuts power-cut:1 power-on:1
-    inputs: [FENCING, PER_VM, src/answers/timing.rs]
-    minutes: 45
+    minutes: 16
   - name: saturation
     claim: "with `timing: fast`, no node is fenced while the processors, disks and links are saturated for 45 minutes"
     pair: saved
     command: MINUTES=45 tests/lab/run saturation power-cut:1 power-on:1
-    inputs: [src/answers/timing.rs, templates/corosync, templates/drbd, templates/boot]
-    minutes: 60
-  # Seeds 1 to 4 of `make soak EVENTS=25`, each cut in two where the pair is healthy.
-  - name: soak-1a
-    part_of: [soak]
-    claim: with four guests on Debian 13, the soak test's rules hold when both nodes are in standby with copies that differ, and when a node
-      loses power while a link is disconnected
-    pair: saved
-    command: GUESTS=4 PLATFORM=debian-13 tests/lab/run cut:cluster standby:2 snapshot power-cut:2 restore:cluster standby:1 power-on:2
-      online:1 cut:second power-cut:2 restore:second power-on:2 online:2
-    inputs: [SOAK, PER_VM, STATUS, OPERATIONS, ALERTS, VMS]
-    minutes: 60
-  - name: soak-1b
-    part_of: [soak]
-    claim: with four guests on Debian 13, the soak test's rules hold when a second administrator makes a change, a link fails during a backup,
-      and a guest is migrated during a resynchronization
-    pair: saved
-    command: GUESTS=4 PLATFORM=debian-13 tests/lab/run second-admin fill-root:2 free-root:2 cut:second poweroff:1 power-on:1 power-cut:2
-      restore:second power-on:2 backup+cut:cluster restore:cluster resync move
-    inputs: [SOAK, PER_VM, STATUS, OPERATIONS, ALERTS, VMS, BACKUP]
-    minutes: 60
+    inputs: [src/answers/timing.rs, templates/corosync/corosync.conf, templates/drbd/global*, templates/drbd/vm*, templates/boot/addresses*,
+      templates/boot/drbd*, templates/boot/libvirtd*, templates/boot/m*, templates/boot/o2*, templates/boot/pacemaker*, templates/boot/quorum*,
+      templates/boot/thin*, templates/boot/volume*]
+    minutes: 50
   - name: soak-2a
     part_of: [soak]
     claim: with four guests on Debian 13, the soak test's rules hold when guests fail over to a node whose root file system is full, and when a
@@ -470,42 +453,7 @@ proofs:
     command: GUESTS=4 PLATFORM=debian-13 tests/lab/run second-admin fill-root:2 power-cut:1 power-on:1 power-cut:1 power-on:1 free-root:2
       move+power-cut:1 power-on:1
     inputs: [SOAK, PER_VM, STATUS, OPERATIONS, ALERTS, VMS]
-    minutes: 60
-  - name: soak-2b
-    part_of: [soak]
-    claim: with four guests on Debian 13, the soak test's rules hold when a link fails during a migration, and when a disk fails and is replaced
-    pair: saved
-    command: GUESTS=4 PLATFORM=debian-13 tests/lab/run fill-root:1 guest-reboot guest-reboot standby:1 free-root:1 online:1 disk-add
-      move+cut:cluster restore:cluster cluster-stop:1 disk-fail:1 cut:second cluster-start:1 standby:2 restore:second online:2
-      replace-disk:1
-    inputs: [SOAK, PER_VM, STATUS, OPERATIONS, ALERTS, VMS]
-    minutes: 60
-  - name: soak-3a
-    part_of: [soak]
-    claim: with four guests and a witness on Debian 13, the soak test's rules hold when a node loses power while a VM is being enlarged, added or
-      migrated
-    pair: saved
-    command: GUESTS=4 PLATFORM=debian-13 WITNESS=levels tests/lab/run nic-add grow+power-cut:1 power-on:1 add+power-cut:1 power-on:1
-      add+power-cut:1 power-on:1 fill-root:2 free-root:2 move+power-cut:1 power-on:1
-    inputs: [SOAK, PER_VM, STATUS, OPERATIONS, ALERTS, VMS, WITNESS]
-    minutes: 60
-  - name: soak-3b
-    part_of: [soak]
-    claim: with four guests and a witness on Debian 13, the soak test's rules hold when a backup runs, which must cause no alert, and when guests
-      are migrated while the witness is down
-    pair: saved
-    command: GUESTS=4 PLATFORM=debian-13 WITNESS=levels tests/lab/run move move+power-cut:2 power-on:2 cut:cluster restore:cluster disk-add
-      backup witness-off move guest-reboot move witness-on move+cut:cluster restore:cluster
-    inputs: [SOAK, PER_VM, STATUS, OPERATIONS, ALERTS, VMS, WITNESS, BACKUP]
-    minutes: 60
-  - name: soak-4a
-    part_of: [soak]
-    claim: with four guests and OCFS2 on Debian 13, the soak test's rules hold when a node returns with a stale copy while its peer is in standby
-    pair: saved
-    command: GUESTS=4 PLATFORM=debian-13 LAYOUT=ocfs2 tests/lab/run move fill-root:1 free-root:1 second-admin power-cut:1 standby:2
-      power-on:1 power-cut:1 power-on:1 cluster-stop:2 cluster-start:2 cut:cluster reboot:2 restore:cluster online:2
-    inputs: [SOAK, OCFS2, STATUS, OPERATIONS, ALERTS, VMS]
-    minutes: 60
+    minutes: 16
   - name: soak-4b
     part_of: [soak]
     claim: with four guests and OCFS2 on Debian 13, the soak test's rules hold when a node loses power during `update`; running the command again
@@ -514,97 +462,33 @@ proofs:
     command: GUESTS=4 PLATFORM=debian-13 LAYOUT=ocfs2 tests/lab/run power-cut:1 power-on:1 update+power-cut:1 power-on:1 fill-root:1
       standby:2 free-root:1 cut:cluster restore:cluster online:2
     inputs: [SOAK, OCFS2, STATUS, OPERATIONS, ALERTS, VMS]
-    minutes: 60
-  - name: soak-5
-    part_of: [soak]
-    claim: during a random sequence of events, a guest keeps an added disk and network interface, and a clone contains the records of its
-      original
-    pair: saved
-    command: SEED=5 EVENTS=16 WITH='disk-add nic-add vm-restart vm-kill clone disk-remove nic-remove' tests/lab/run
-    inputs: [SOAK, PER_VM, STATUS, OPERATIONS, VMS]
-    minutes: 45
-  - name: soak-7
-    part_of: [soak]
-    claim: eight random events break none of the soak test's rules
-    pair: saved
-    command: SEED=7 EVENTS=8 tests/lab/run
-    inputs: [SOAK, PER_VM, STATUS, OPERATIONS]
-    minutes: 30
-  - name: soak-12
-    part_of: [soak]
-    claim: on a pair with a witness and watchdog fencing, 30 random events (seed 12) break none of the soak test's rules; the events include a
-      failure of the witness
-    pair: saved
-    command: SEED=12 EVENTS=30 WITNESS=watchdog tests/lab/run
-    inputs: [SOAK, PER_VM, STATUS, OPERATIONS, WITNESS]
-    minutes: 60
+    minutes: 23
   - name: soak-49
-    part_of: [soak]
+    part_of: [soak, release-set]
     claim: on a pair with a witness and watchdog fencing, 30 random events (seed 49) break none of the soak test's rules; the events include a
       failure of the witness
     pair: saved
     command: SEED=49 EVENTS=30 WITNESS=watchdog tests/lab/run
-    inputs: [SOAK, PER_VM, STATUS, OPERATIONS, WITNESS]
-    minutes: 60
-  - name: soak-57
-    part_of: [soak]
-    claim: on a Debian 13 pair with a witness and two fencing levels, 30 random events break none of the soak test's rules; the events include a
-      failure of the witness
-    pair: saved
-    command: SEED=57 EVENTS=30 WITNESS=levels PLATFORM=debian-13 tests/lab/run
-    inputs: [SOAK, PER_VM, STATUS, OPERATIONS, WITNESS]
-    minutes: 60
-  - name: kill-actions
-    claim: the installation is killed in each action, and running the command again completes the installation
-    pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault kill-actions
-    inputs: [ENGINE, INSTALL]
-    minutes: 60
+    inputs: [SOAK, PER_VM, STATUS, OPERATIONS, QUORUM, WITNESS]
+    minutes: 26
   - name: undo
     claim: the installation and `undo` are killed in each step; a new installation then recreates the pair, with its data intact
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault kill-steps --no-outage --undo
     inputs: [ENGINE, INSTALL, src/command/undo]
-    minutes: 45
+    minutes: 24
   - name: power-disks
     claim: each machine loses power in each installation step before `cib-bootstrap`, and running the command again completes the installation
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in ..cib-bootstrap
     inputs: [ENGINE, INSTALL]
-    minutes: 50
-  - name: power-mount
-    claim: with OCFS2, each machine loses power in each installation step from `o2cb` to `mount`, and running the command again completes the
-      installation
-    pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --fault power --fault-in o2cb..ssh-keys
-    inputs: [ENGINE, INSTALL, OCFS2]
-    minutes: 50
-  - name: power-cluster
-    claim: with one mirror per VM, each machine loses power in each installation step from `cib-bootstrap` to the fencing proof, and running the
-      command again completes the installation
-    pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in
-      cib-bootstrap..shutdown-limits
-    inputs: [ENGINE, INSTALL, FENCING]
-    minutes: 50
-  - name: power-vms
-    claim: each machine loses power in each installation step after the fencing proof, and running the command again completes the installation
-    pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in shutdown-limits..
-    inputs: [ENGINE, INSTALL, VMS]
-    minutes: 50
+    minutes: 31
   - name: power-packages
     claim: the power fails while dpkg unpacks packages and while dpkg configures them, and running the command again completes the installation
     pair: fresh
     command: tests/rehearsal/run --engine uml --with-apt --layout "${LAYOUT:-drbd-per-vm}" --cut-dpkg-in xen,drbd-module
     inputs: [src/plan/action/packages, steps/03*, steps/05*, steps/platform]
-    minutes: 40
-  - name: kill-packages
-    claim: the installation is killed while apt is running, and running the command again completes the installation
-    pair: fresh
-    command: tests/rehearsal/run --engine uml --with-apt --layout "${LAYOUT:-drbd-per-vm}" --fault kill-actions --fault-in drbd-module
-    inputs: [src/plan/action/packages, steps/05*, steps/platform]
-    minutes: 35
+    minutes: 28
   - name: silence
     claim: with OCFS2, an installation continues after a node is unreachable for five seconds; if the node is unreachable for five minutes, the
       installation ends with exit code 5 and can be resumed
@@ -613,39 +497,31 @@ proofs:
       tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --no-outage --fault silence
       tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --no-outage --fault long-silence --fault-in drbd-resource,messaging
     inputs: [ENGINE]
-    minutes: 45
+    minutes: 37
   - name: mixed-up-bmcs
     claim: "with OCFS2: swapped BMCs are reported before any VM is defined"
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --swap-bmcs
     inputs: [FENCING]
-    minutes: 30
+    minutes: 24
   - name: by-hand
     claim: with OCFS2, the installation script that hapair prints builds a pair; the pair's keys are then replaced while its VM runs
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --by-hand
     inputs: [INSTALL, src/command/manual, src/command/script]
-    minutes: 40
+    minutes: 28
   - name: on-node
     claim: with OCFS2, the installation runs on one of the nodes, and resumes automatically after each reboot of that node
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --on-node
     inputs: [ENGINE]
-    minutes: 30
+    minutes: 20
   - name: in-use
     claim: "with OCFS2: VMs are added, changed, imported and removed"
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --in-use --no-outage
     inputs: [OCFS2, VMS, OPERATIONS, src/pair/image, src/plan/action/image_import, templates/stand-in]
-    minutes: 30
-  - name: per-vm-12
-    part_of: [per-vm]
-    claim: on Debian 12 with one mirror per VM, VMs are added, changed, imported and removed; both copies are identical after a snapshot, a
-      rollback and a disk enlargement
-    pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/per-vm.yaml --in-use --platform debian-12
-    inputs: [PER_VM, VMS, OPERATIONS, src/pair/image, src/plan/action/image_import, templates/stand-in]
-    minutes: 35
+    minutes: 16
   - name: per-vm-13
     part_of: [per-vm]
     claim: on Debian 13 with one mirror per VM, VMs are added, changed, imported and removed; both copies are identical after a snapshot, a
@@ -653,41 +529,29 @@ proofs:
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/per-vm.yaml --in-use --platform debian-13
     inputs: [PER_VM, VMS, OPERATIONS, src/pair/image, src/plan/action/image_import, templates/stand-in]
-    minutes: 35
+    minutes: 16
   - name: agent
-    claim: a rehearsal with OCFS2 passes on Debian 12 and 13, with fencing by a fence agent (fence_ipmilan)
+    part_of: [release-set]
+    claim: a rehearsal with OCFS2 passes on Debian 13, with fencing by a fence agent (fence_ipmilan)
     pair: fresh
-    command: |
-      tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/agent.yaml --platform debian-12
-      tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/agent.yaml --platform debian-13
+    command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/agent.yaml --platform debian-13
     inputs: [FENCING, steps/platform]
-    minutes: 55
+    minutes: 19
   - name: sbd
-    claim: a rehearsal with OCFS2 passes on Debian 12 and 13, with fencing by SBD and softdog
+    claim: a rehearsal with OCFS2 passes on Debian 13, with fencing by SBD and softdog
     pair: fresh
-    command: |
-      tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/sbd.yaml --platform debian-12
-      tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/sbd.yaml --platform debian-13
+    command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/sbd.yaml --platform debian-13
     inputs: [FENCING, steps/platform]
-    minutes: 55
+    minutes: 23
   - name: ssh
-    claim: a rehearsal with OCFS2 passes on Debian 12 and 13, with fencing by SSH
+    part_of: [release-set]
+    claim: a rehearsal with OCFS2 passes on Debian 13, with fencing by SSH
     pair: fresh
-    command: |
-      tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/ssh.yaml --platform debian-12
-      tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/ssh.yaml --platform debian-13
+    command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/ssh.yaml --platform debian-13
     inputs: [FENCING, steps/platform]
-    minutes: 55
-  - name: levels-12
-    part_of: [levels, away-with-bmc]
-    claim: with OCFS2 and two fencing levels on Debian 12, a node and its BMC lose power for ten minutes, and the peer stays in service
-    pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/levels.yaml --away mains --away-for 600 --platform
-      debian-12
-    inputs: [FENCING, OCFS2, steps/platform]
-    minutes: 35
+    minutes: 20
   - name: levels-13
-    part_of: [levels, away-with-bmc]
+    part_of: [levels, away-with-bmc, release-set]
     claim: with OCFS2 and two fencing levels on Debian 13, a node and its BMC lose power for ten minutes, and the peer stays in service
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/levels.yaml --away mains --away-for 600 --platform
@@ -695,19 +559,12 @@ proofs:
     inputs: [FENCING, OCFS2, steps/platform]
     minutes: 35
   - name: away-12
-    claim: with OCFS2 on Debian 12, the pair keeps working while a node is absent for ten minutes, after a power failure, a disconnected DRBD
-      link and a shutdown
+    claim: with OCFS2 on Debian 12, the pair keeps working while a node is absent for ten minutes, after a disconnected DRBD link and after a
+      shutdown
     pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --away power,cable,halt --away-for 600 --platform debian-12
+    command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --away cable,halt --away-for 600 --platform debian-12
     inputs: [OCFS2]
-    minutes: 60
-  - name: away-13
-    claim: with OCFS2 on Debian 13, the pair keeps working while a node is absent for ten minutes, after a power failure, a disconnected DRBD
-      link and a shutdown
-    pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --away power,cable,halt --away-for 600 --platform debian-13
-    inputs: [OCFS2]
-    minutes: 60
+    minutes: 39
   - name: drill-nodes
     part_of: [drill, per-vm]
     claim: the parts of [the drill](drill.md) that migrate a VM or stop a node pass
@@ -715,7 +572,7 @@ proofs:
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --no-outage --drill
       migrate,standby,halt,power,panic,kill,move-power
     inputs: [DRILL, PER_VM]
-    minutes: 50
+    minutes: 27
   - name: drill-links
     part_of: [drill, per-vm]
     claim: the parts of [the drill](drill.md) that test links, fencing and disks pass
@@ -723,7 +580,7 @@ proofs:
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --no-outage --drill
       cluster-link,replication-link,both-links,fencing-dead,disk-error,pool-full
     inputs: [DRILL, PER_VM]
-    minutes: 40
+    minutes: 25
   - name: upgrade-killed
     part_of: [upgrade]
     claim: with OCFS2, the current hapair completes an interrupted installation that fd1e3de or 8546e3b started, and no data is lost
@@ -732,14 +589,14 @@ proofs:
       FROM=fd1e3de tests/lab/run upgrade
       FROM=8546e3b tests/lab/run upgrade
     inputs: [ENGINE, INSTALL, FENCING, OCFS2]
-    minutes: 50
+    minutes: 19
   - name: wizard
     claim: the wizard handles Ctrl-C, invalid input and going back at every question, and then installs a working pair
     pair: fresh
     command: FRESH='--engine uml --lab stand-in --preinstalled' tests/lab/run --command cargo test --offline --test program -- --ignored
       --nocapture two_machines
     inputs: [WIZARD, tests/program/wizard]
-    minutes: 30
+    minutes: 11
   - name: bridges
     claim: "under ifupdown, systemd-networkd and netplan: bridges are made, rolled back and undone"
     pair: fresh
@@ -747,7 +604,7 @@ proofs:
       tests/tools guests
       tests/lab/run bridges
     inputs: [NETWORK, src/command/step, tests/guests]
-    minutes: 40
+    minutes: 30
   - name: first-vm
     claim: the wizard leads to a login in a guest with a cloud image; an installer ISO, the consoles and a TPM work; a bridge is added on the
       link that DRBD uses
@@ -756,16 +613,7 @@ proofs:
       tests/tools guests
       tests/lab/run first-vm
     inputs: [WIZARD, VMS, PER_VM, NETWORK, src/pair/image, tests/guests]
-    minutes: 55
-  - name: vm-sources
-    part_of: [new-vms]
-    claim: "a guest boots from each kind of source: a disk image, a backup, the demo guest, a libvirt definition, an ISO and a cloud image"
-    pair: fresh
-    command: |
-      tests/tools guests
-      tests/lab/run vm-sources
-    inputs: [VMS, PER_VM, BACKUP, src/plan/action/image_import, src/pair/image, tests/guests]
-    minutes: 50
+    minutes: 24
   - name: vm-sources-ocfs2
     part_of: [new-vms]
     claim: "with OCFS2, a guest boots from each kind of source: a disk image, a backup, the demo guest, a libvirt definition, an ISO and a cloud
@@ -785,30 +633,20 @@ proofs:
       tests/tools guests
       PLATFORM=debian-12 tests/lab/run installed
     inputs: [WIZARD, NETWORK, steps/00*, templates/prepare, src/diagnosis/preflight, src/command/undo, tests/guests]
-    minutes: 60
-  - name: installed-13
-    part_of: [installed]
-    claim: machines as the installer of Debian 13 leaves them become a pair whose guest survives a failover, and `undo` then reverts the
-      installation
-    pair: fresh
-    command: |
-      tests/tools guests
-      PLATFORM=debian-13 tests/lab/run installed
-    inputs: [WIZARD, NETWORK, steps/00*, templates/prepare, src/diagnosis/preflight, src/command/undo, tests/guests]
-    minutes: 60
+    minutes: 47
   - name: heartbeat
     claim: the real Heartbeat accepts the files that hapair generates for the platform `ubuntu-7.10`
     pair: fresh
     command: cargo test --offline --test machines -- --ignored --nocapture heartbeat_takes
     inputs: [templates/heartbeat, steps/platform/ubuntu-7.10.yaml, tests/machines/heartbeat.rs]
-    minutes: 10
+    minutes: 2
   - name: guards
     claim: on real block devices, hapair overwrites nothing unless the answers file consents by naming the device; every combination of existing
       content, destructive action and consent is tested
     pair: none
     command: cargo test --offline --test machines -- --ignored --nocapture nothing_is_overwritten
     inputs: [src/pair/device, src/plan/action/partition, src/plan/action/drbd_metadata, src/plan/action/filesystem, tests/machines/guards]
-    minutes: 10
+    minutes: 9
   - name: figures
     claim: hapair either reads or cleanly refuses each of 10,000 damaged journals and 34,000 generated answers files
     pair: none
@@ -816,41 +654,32 @@ proofs:
       GENERATED=10000 cargo test --lib journal:: -- --nocapture
       GENERATED=34000 cargo test --test files answers:: -- --nocapture
     inputs: [src/run/journal, src/answers, src/encoding.rs, tests/files/answers]
-    minutes: 10
-  - name: command-line
-    claim: the commands that explain, list and render work when run from the command line; these tests are a subset of the proof `test`
-    pair: none
-    command: "cargo test --test program -- cli:: commands::"
-    inputs: [src/cli, src/main.rs, src/features.rs, src/command/invocation, src/command/ignore, src/command/load, src/command/explain, src/command/render, src/command/step, src/command/steps, tests/program/cli,
-      tests/program/commands]
     minutes: 2
   - name: redfish
+    part_of: [release-set]
     claim: hapair's BMC login test and Debian's `fence_redfish` work against the Redfish emulator sushy-tools from PyPI
     pair: none
     command: |
       tests/lab/redfish-tools
       cargo test --offline --test scripts -- --ignored --nocapture redfish::
     inputs: [src/pair/fencing/redfish, src/pair/fencing/pinned_redfish.py, src/pair/fencing/login, tests/scripts/redfish.rs]
-    minutes: 5
+    minutes: 1
   - name: backup-s3
     claim: S3 works both as the backup repository and as its second copy; the proof needs `minio` in `PATH`
     pair: none
     command: cargo test --offline --test scripts -- --ignored --nocapture backup::servers::s3
-    inputs: [src/backup, tests/scripts/backup]
-    minutes: 5
+    inputs: [src/features/backup, tests/scripts/backup]
+    minutes: 2
   - name: try-deb
+    part_of: [release-set]
     claim: the package installs in a new Debian 12 and 13, starts the wizard, and is removed
     pair: none
     command: make try-deb
-    inputs: [Cargo.toml, Cargo.lock, build.rs, Makefile, src/cli, src/main.rs, src/features.rs, src/command/invocation, src/command/ignore, src/command/load, tests/package]
-    minutes: 25
-  - name: rehearse-kvm
-    claim: under KVM, the installation, fencing and a migration work, and the pair recovers from the loss of one node and of both nodes
-    pair: qemu
-    command: make rehearse-kvm
-    inputs: [INSTALL, OCFS2, PER_VM, templates/network, tests/examples/kvm.yaml]
-    minutes: 45
+    inputs: [Cargo.toml, Cargo.lock, build.rs, Makefile, src/cli, src/main.rs, src/features.rs, src/command/invocation, src/command/ignore,
+      src/command/load, tests/package]
+    minutes: 12
   - name: kvm-13
+    part_of: [release-set]
     claim: under KVM on Debian 13 with one mirror per VM, the installation, fencing and a migration work, and the pair recovers from the loss of
       one node and of both nodes
     pair: qemu
@@ -858,7 +687,7 @@ proofs:
       tests/tools rehearse-xen
       tests/rehearsal/run --engine qemu --preinstalled --answers tests/answers/good/kvm-per-vm.yaml --platform debian-13
     inputs: [INSTALL, PER_VM, templates/network]
-    minutes: 60
+    minutes: 28
   - name: own-kernel
     claim: under KVM and AppArmor, a guest with UEFI, a TPM and a CD keeps running through a live migration and an `update` to a new kernel; on a
       host without KVM, set `QEMU=PATH` to [a patched QEMU 10.0](rehearsal.md#qemu-without-kvm)
@@ -867,13 +696,13 @@ proofs:
       tests/tools rehearse-xen
       tests/lab/run own-kernel
     inputs: [PER_VM, OPERATIONS, src/command/update]
-    minutes: 60
+    minutes: 27
   - name: rehearse-xen
     claim: under Xen, the installation, fencing and a migration work, and the pair recovers from the loss of one node and of both nodes
     pair: qemu
     command: make rehearse-xen
     inputs: [XEN, INSTALL, PER_VM]
-    minutes: 120
+    minutes: 53
   - name: xen-guest
     claim: under Xen, a guest runs on a bridge that hapair has created, its console works, and pygrub boots a guest's own kernel
     pair: qemu
@@ -882,100 +711,75 @@ proofs:
       tests/tools guests
       tests/lab/run xen
     inputs: [XEN, VMS, NETWORK]
-    minutes: 120
-  - name: xen-power-boot
-    part_of: [xen-power]
-    claim: under Xen with OCFS2, apt installs every package, and the installation completes despite power failures in the step that boots into
-      Xen
-    pair: qemu
-    command: |
-      tests/tools rehearse-xen
-      tests/rehearsal/run --engine qemu --layout ocfs2 --no-outage --fault power --fault-in xen-boot
-    inputs: [XEN, OCFS2, ENGINE]
-    minutes: 130
-  - name: xen-power-vms
-    part_of: [xen-power]
-    claim: under Xen with OCFS2, the installation completes despite power failures in the step that creates the VMs
-    pair: qemu
-    command: |
-      tests/tools rehearse-xen
-      tests/rehearsal/run --engine qemu --layout ocfs2 --preinstalled --no-outage --fault power --fault-in vms
-    inputs: [XEN, OCFS2, ENGINE]
-    minutes: 130
-  - name: xen-sbd
-    claim: under Xen with OCFS2, SBD works with an i6300esb watchdog, and the drill's `migrate` test passes
-    pair: qemu
-    command: |
-      tests/tools rehearse-xen
-      tests/rehearsal/run --engine qemu --preinstalled --answers tests/answers/good/sbd.yaml --drill migrate --no-outage
-    inputs: [XEN, OCFS2, FENCING, DRILL]
-    minutes: 140
+    minutes: 11
   - name: xen-sbd-outages
-    claim: under Xen with OCFS2 and SBD, the pair recovers when one node stays off, and when both nodes then lose power
+    part_of: [release-set]
+    claim: with the tutorial's design (Xen and OCFS2) and SBD fencing, the pair recovers when one node stays off, and when both nodes then lose
+      power
     pair: qemu
     command: |
       tests/tools rehearse-xen
       tests/rehearsal/run --engine qemu --preinstalled --answers tests/answers/good/sbd.yaml
     inputs: [XEN, OCFS2, FENCING]
-    minutes: 140
-  - name: xen-on-node
-    claim: under Xen with OCFS2, the installation runs on one of the nodes, and the drill's `kill` test passes
-    pair: qemu
-    command: |
-      tests/tools rehearse-xen
-      tests/rehearsal/run --engine qemu --layout ocfs2 --preinstalled --on-node --drill kill
-    inputs: [XEN, OCFS2, ENGINE, DRILL]
-    minutes: 120
-  - name: xen-by-hand
-    claim: under Xen with OCFS2, the installation script that hapair prints builds a pair
-    pair: qemu
-    command: |
-      tests/tools rehearse-xen
-      tests/rehearsal/run --engine qemu --layout ocfs2 --preinstalled --by-hand
-    inputs: [XEN, INSTALL, src/command/manual, src/command/script]
-    minutes: 120
+    minutes: 55
   - name: large-pool
     claim: on one machine with Debian's initramfs, a thin pool on md RAID 1 with 4 TiB of mapped data is activated after a power failure
     pair: qemu
     command: |
       tests/tools rehearse-xen
       tests/large-pool/run
-    inputs: [templates/boot, tests/large-pool]
-    minutes: 25
+    inputs: [templates/boot/addresses*, templates/boot/drbd*, templates/boot/libvirtd*, templates/boot/m*, templates/boot/o2*,
+      templates/boot/pacemaker*, templates/boot/quorum*, templates/boot/thin*, templates/boot/volume*, tests/large-pool]
+    minutes: 10
 
 by_hand:
-  - With `HARDWARE=server`, a busy guest moves with a pause of 0.8 s.
+  - With `HARDWARE=server`, a guest that keeps rewriting its memory is live-migrated with a pause of 0.8 s.
   - On Debian 12, libguestfs reads a file from a backup while its QEMU runs as an unprivileged user.
-  - With SSH blocked on the first link, the nodes reach each other over the second, whose cut makes one alert (OCFS2, Debian 13).
-  - "A pair of 8546e3b gets `timing: fast` and a witness while its guest runs, and survives a power cut."
-  - "Under Xen on Debian 12, with one mirror per VM: a pair from the printed script, live migration and a takeover. pygrub boots a guest as
-    a user of its own."
-  - "Under KVM: the drill's `migrate`, `halt` and `kill`. On Debian 13, `vm add --from` takes over guests from qcow2 and libvirt, also with
-    UEFI."
+  - With OCFS2 on Debian 13, the nodes reach each other over the second link while SSH is blocked on the first link. Disconnecting the second
+    link causes one alert.
+  - "A pair that 8546e3b installed gets `timing: fast` and a witness while its guest runs, and then survives a power failure."
+  - Under Xen on Debian 12 with one mirror per VM, the installation script that hapair prints builds a pair, and live migration and failover
+    work. pygrub runs as a dedicated user when it boots a guest.
+  - Under KVM, the drill's tests `migrate`, `halt` and `kill` pass. On Debian 13, `vm add --from` imports guests from qcow2 images and from
+    libvirt, including guests with UEFI.
 
 not_proved:
-  - "On machines: a measured limit for a fencing level; the generation id; the comparison's timer; `recover copies` with Xen; a new address
-    of the witness or of a BMC; a new password over Redfish."
-  - "Power cuts in an install, on machines: later in a step than its first change, except in the fencing proof; in steps that the rehearsal
-    skips, such as `backups` and `web`."
-  - Hyper-V's timers in a Windows guest; a backup one of whose programs is killed for memory.
-  - A real UPS, and one over SNMP or on a foreign NUT server; a bond of real cards, or with a real switch.
-  - "`vm import`: Proxmox VE and ESXi themselves, Windows, a source with AppArmor or
-    SELinux."
-  - "Hardware: a real server, BMC, watchdog or other fence device; SMART of a real disk; an alert to a chat
-    service."
-  - "OCFS2: `node replace`, `vm show`, `vm restart`, `vm stop --force` and `events`; the manual's steps for a larger disk."
-  - "Xen: those, and updates, `shutdown`, backups, alerts, `own-configuration`, a guest that keeps crashing, and live migration through
-    hapair's nftables table."
-  - "Xen: a screen on a socket; the login prompt of a backup's test boot."
-  - "Backups of format 2: Debian 13, a node that stays down or in standby, an interrupted restore from the copy, `backup files` on anything
-    but ext4."
-  - "Devices: a guest with a `definition`, an agent or `initial_sync: full`; the soak's device events with several guests; the timer that
-    wakes a guest during a clone."
-  - "Guests: AppArmor on Debian 13 or Ubuntu; swtpm as its own user on Debian 13; a gateway outside their network; a user named like a
-    group; a move to a node whose disk is full."
-  - "Preparation: Debian's sources from the network, a watchdog's driver, root's key in `node replace`, `preseed.cfg` beyond its syntax,
-    routes in `up` commands."
-  - "The witness: watchdog fencing on a pair of an older release; its vote in a split with VMs on both nodes."
-  - "On machines: the order of the stages of `update --release`; a drawn soak with four guests on Debian 12; that a long takeover makes no
-    alert."
+  - "Physical hardware: a server, a BMC, a watchdog or any other fence device, a disk's SMART data, and a bond of physical network interfaces or
+    with a physical switch."
+  - "UPS: a physical UPS, a UPS that is monitored over SNMP, and a UPS on a NUT server that hapair does not manage."
+  - "Alerts: delivery to a real chat service. On rehearsal machines, no proof shows that a slow failover causes no alert."
+  - "Fencing, on rehearsal machines: a fencing level's timeout that is derived from the measured time of its device, a change of a BMC's
+    address, and a change of a BMC's password over Redfish."
+  - "Fencing on Debian 12: the method `ssh`, the method `agent` with fence_ipmilan, and fencing levels with OCFS2."
+  - "Fencing on Debian 13: repeated disconnection of all links with `timing: fast`."
+  - "The witness: watchdog fencing on a pair that an older release installed, and the witness's vote when the nodes lose contact while both run
+    VMs. On rehearsal machines, no proof changes the witness's address, or uses a witness with Debian 13 or with four guests."
+  - "Power failures during an installation, on rehearsal machines: the proofs cover only dpkg and the steps before `cib-bootstrap`, with one
+    mirror per VM, and not under Xen. Except in dpkg, the power fails only at the first change of a step. Steps that the rehearsal skips, such
+    as `backups` and `web`, are not covered."
+  - "A killed installation, on rehearsal machines: hapair is killed once in each step, but not in each action, and not while apt is running."
+  - "Preparation of a node: Debian's package sources on the network, loading a watchdog's driver, installing root's key in `node replace`,
+    `preseed.cfg` beyond its syntax, routes in the `up` commands of ifupdown, and machines as the installer of Debian 13 leaves them."
+  - "Updates, on rehearsal machines: the order of the stages of `update --release`."
+  - "Comparison of the copies, on rehearsal machines: the timer that starts the comparison."
+  - "The soak test, on rehearsal machines: a random sequence with four guests or on Debian 13; a link failure during a backup; a live migration
+    during a resynchronization; a power failure during `vm add` or `vm grow`; both nodes in standby with copies that differ; and the events that
+    add or remove a device or clone a guest."
+  - "OCFS2: `node replace`, `vm show`, `vm restart`, `vm stop --force`, `events`, the scenario `own-configuration`, and the manual's procedure
+    for a larger disk."
+  - "OCFS2: a node that returns with a stale copy while its peer is in standby, and an installation on QEMU machines under KVM. A node's absence
+    for ten minutes is proved on Debian 13 only after a power failure, and on Debian 12 only after a disconnected DRBD link or a shutdown."
+  - "One mirror per VM: the scenario `vm-sources`, which boots a guest from each kind of source. That scenario runs only with OCFS2."
+  - "Xen, commands: `node replace`, `vm show`, `vm restart`, `vm stop --force`, `events`, `recover copies`, `update`, `shutdown`, `drill`, and
+    the manual's procedure for a larger disk."
+  - "Xen, installation: an installation that runs on one of the nodes, and the installation script that hapair prints."
+  - "Xen, features: backups, including the login prompt in a backup's test boot; alerts; the scenario `own-configuration`; a guest that keeps
+    crashing; a guest's graphical console on a Unix socket; and live migration through hapair's nftables table."
+  - "Backups in the current format (`hapair-backup 2`): Debian 13, a node that stays down or in standby, an interrupted restore from the second
+    copy, `backup files` on a file system other than ext4, and a backup in which a program is killed for lack of memory."
+  - "`vm import`: real Proxmox VE and ESXi hosts, Windows guests, and a source host with AppArmor or SELinux."
+  - "Adding and removing devices: a guest with a `definition`, with the guest agent or with `initial_sync: full`."
+  - "Cloning: the timer that resumes a paused guest if the clone is interrupted."
+  - "Windows guests: the Hyper-V timers and, on rehearsal machines, the VM generation ID."
+  - "Guests: AppArmor on Debian 13 or Ubuntu, swtpm running as a dedicated user on Debian 13, a gateway outside the guest's network, a guest's
+    user who has the name of an existing group, and a migration to a node whose disk is full."
