@@ -16,7 +16,25 @@ const LAYERS: [&str; 13] =
 
 /// The files of the core that import a file of a feature, with those features. All other files of the core know only the hooks in
 /// `src/features.rs`. A new feature adds itself to the files of `answers` at most.
-const SHARED: &[(&str, &[&str])] = &[];
+const SHARED: &[(&str, &[&str])] = &[
+    ("answers", &["alerts", "backup", "ups", "witness"]),
+    ("answers::load::build", &["witness"]),
+    ("command::former_keys", &["witness"]),
+    ("command::node", &["witness"]),
+    ("command::quorum::without_witness", &["witness"]),
+    ("command::script", &["witness"]),
+    ("command::status::text", &["witness"]),
+    ("command::vm::clone", &["backup"]),
+    ("command::vm::copy", &["backup"]),
+    ("diagnosis::status", &["backup", "copies", "witness"]),
+    ("diagnosis::status::loss", &["witness"]),
+    ("diagnosis::status::mirror", &["copies"]),
+    ("diagnosis::status::node", &["witness"]),
+    ("plan::action", &["backup", "witness"]),
+    ("plan::variables", &["backup"]),
+    ("run::session", &["backup"]),
+    ("run::setup::connect", &["witness"]),
+];
 
 /// The imports without those from the core into the features.
 fn downward_imports() -> BTreeMap<String, BTreeSet<String>> {
