@@ -116,7 +116,7 @@ pub fn with_references(
     load(source, path, references, is_open, installed).map_err(LoadError::Problems)
 }
 
-/// Like [`named`], for a text that comes from a node. Such a text must not access this machine's files and variables,
+/// Like [`with_references`], for a text that comes from a node. Such a text must not access this machine's files and variables,
 /// so only the references in `typed` are resolved locally.
 pub fn stored(
     source: &str,

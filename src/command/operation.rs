@@ -419,7 +419,7 @@ fn call(hook: Option<Hook<'_>>) -> Result<()> {
     hook.map_or(Ok(()), |hook| hook())
 }
 
-/// Connects to the nodes; the flag says whether the connections may write. Either [`Setup::connect_even_one`] or
+/// Connects to the nodes; the flag says whether the connections may write. Either [`Setup::connect_available`] or
 /// scripted nodes.
 pub(crate) type Connect<'a> = &'a dyn Fn(&Setup, bool) -> Result<Pair>;
 

@@ -201,7 +201,7 @@ impl ClusterStatus {
         Self::evaluate(answers, At::both(|at| NodeStatus::query(answers, pair, at)))
     }
 
-    /// Like [`ClusterStatus::look`], but does not query the scheduler or the hypervisor, which may hang on the very VM
+    /// Like [`ClusterStatus::query`], but does not query the scheduler or the hypervisor, which may hang on the very VM
     /// that is to be stopped. `extra` runs in the same round trip; its output is empty for a node that can't be
     /// reached.
     #[must_use]
@@ -277,7 +277,9 @@ impl ClusterStatus {
         problems.extend(sbd::problems(seen));
         problems.extend(loss::quorum_services(seen));
         problems.extend(web::problems(seen));
-        features::ALL.iter().for_each(|feature| feature.add_problems(seen, &mut problems));
+        for feature in features::ALL {
+            feature.add_problems(seen, &mut problems);
+        }
         let witness = witness::status(seen);
         for (name, node) in seen.reached() {
             for problem in node.handler.problems(answers, name) {

@@ -83,7 +83,7 @@ pub struct MachineSpec {
     pub offered: Vec<String>,
     /// Where images and packages are cached between runs.
     pub cache: PathBuf,
-    /// Where this run's disks, logs and sockets live; removed by [`Lab::gone`].
+    /// Where this run's disks, logs and sockets live; removed by [`Lab::destroy`].
     pub scratch: PathBuf,
 }
 

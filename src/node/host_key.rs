@@ -296,7 +296,7 @@ pub fn key_status(target: &Target) -> Result<KeyStatus, TransportError> {
 /// [`replace`].
 ///
 /// # Errors
-/// As [`meet`].
+/// As [`check_host_key`].
 pub fn presented(target: &Target) -> Result<Vec<HostKey>, TransportError> {
     let route = Route::to(target);
     if route.proxied {

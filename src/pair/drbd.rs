@@ -235,7 +235,7 @@ fn value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
     line.split_whitespace().find_map(|word| word.strip_prefix(key)?.strip_prefix(':'))
 }
 
-/// The state of one resource on a node; see [`look`].
+/// The state of one resource on a node; see [`query`].
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct View {
     /// Version of the loaded module; `None` if it isn't loaded.
@@ -277,7 +277,7 @@ esac
     Cmd::read_sh(QUERY, [resource, &minor.to_string()])
 }
 
-/// Parses the output of [`look`].
+/// Parses the output of [`query`].
 pub fn view(output: &Output, resource: &str, minor: u32) -> View {
     let text = output.text();
     let mut parts = text.split("=== ");

@@ -1,12 +1,12 @@
 //! The facts about a node, read in one round trip. They are independent of the steps and of the other node.
 //!
-//! [`reads`] returns the commands, and [`judge`] turns their outputs into [`Facts`]. Both functions are pure, so the
+//! [`reads`] returns the commands, and [`evaluate`] turns their outputs into [`Facts`]. Both functions are pure, so the
 //! wizard and `preflight` can share this survey. `Setup::survey` runs the survey on both nodes at once. All types are
 //! plain data.
 //!
 //! | for | use |
 //! |---|---|
-//! | a backing device | [`Facts::disks`]: [`disk::Disk`] with `parts` (what each holds, who uses it) and `gaps` ([`disk::Disk::room`] is the space that `storage.create` would use); [`Facts::volumes`] for logical volumes |
+//! | a backing device | [`Facts::disks`]: [`disk::Disk`] with `parts` (what each holds, who uses it) and `gaps` ([`disk::Disk::free_bytes`] is the space that `storage.create` would use); [`Facts::volumes`] for logical volumes |
 //! | consent by serial | [`disk::Disk::serial`], or a name from [`disk::Disk::by_id`] or [`disk::DiskPartition::by_id`] |
 //! | a cluster link | [`Facts::links`]: [`link::Link`] with `kind`, `carrier`, `megabits`, `addresses`, `default_route` |
 //! | the machine | [`Facts::identity`], [`Facts::cpu`], [`Facts::memory_mib`], [`Facts::virtualization`] |
@@ -267,7 +267,7 @@ pub fn evaluate(outputs: &[Output]) -> Result<Facts> {
     evaluate_at_depth(Depth::Whole, outputs)
 }
 
-/// Like [`judge`], for the outputs of [`reads_at_depth`]. Facts that were not read are empty.
+/// Like [`evaluate`], for the outputs of [`reads_at_depth`]. Facts that were not read are empty.
 pub fn evaluate_at_depth(depth: Depth, outputs: &[Output]) -> Result<Facts> {
     let mut rest = outputs;
     let [clock, machine, kernel, links, presence, vms, software, setup, firewall, disks] =

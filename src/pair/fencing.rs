@@ -160,7 +160,7 @@ pub fn query() -> Cmd {
     Cmd::read_sh(QUERY, [] as [&str; 0])
 }
 
-/// Parses the output of [`look`].
+/// Parses the output of [`query`].
 pub fn parse(output: &Output) -> FencingRecords {
     let text = output.text();
     let mut kept = FencingRecords::default();
@@ -200,7 +200,7 @@ pub fn save_record(name: &str, text: &str, instead: &str) -> Cmd {
     Cmd::write_sh(SAVE_RECORD, [name, text, instead])
 }
 
-/// Like [`keep`], but passes the text on standard input so that it appears on no command line.
+/// Like [`save_record`], but passes the text on standard input so that it appears on no command line.
 pub fn save_secret_record(name: &str, text: String) -> Cmd {
     Cmd::write_sh(&format!("set -- \"$1\" \"$(cat)\n\" ''\n{SAVE_RECORD}"), [name]).stdin(text).secret(true)
 }

@@ -118,7 +118,7 @@ pub enum PoolDeviceState {
 }
 
 impl Lvm {
-    /// From the output of [`look`].
+    /// From the output of [`query`].
     pub fn parse(output: &Output) -> Self {
         let mut found = Self::default();
         let tags = |text: &str| text.split(',').filter(|tag| !tag.is_empty()).map(str::to_owned).collect::<Vec<_>>();

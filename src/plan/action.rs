@@ -1,7 +1,7 @@
 //! Actions: the smallest units that are checked, applied and checked again.
 //!
 //! An action runs nothing itself. It lists the read commands that it needs ([`Act::reads`]), evaluates their output
-//! ([`Act::judge`]) and lists the write commands that make the missing changes ([`Act::orders`]). The engine runs the
+//! ([`Act::evaluate`]) and lists the write commands that make the missing changes ([`Act::writes`]). The engine runs the
 //! commands, and sends all reads of a step to a node in one round trip. After the writes, the engine evaluates the
 //! action again, for as long as [`Act::settle`] allows. An action that is not [`State::Satisfied`] by then has failed,
 //! whatever its commands returned.
@@ -233,7 +233,7 @@ pub trait Act {
     /// One line for the user, without the node's name.
     fn title(&self) -> String;
 
-    /// The commands (all of them [`crate::node::Effect::Read`]) whose outputs [`Act::judge`] needs from this node. The
+    /// The commands (all of them [`crate::node::Effect::Read`]) whose outputs [`Act::evaluate`] needs from this node. The
     /// commands must be harmless on any machine, whatever is installed there.
     fn reads(&self, at: At) -> Vec<Cmd>;
 
@@ -243,8 +243,8 @@ pub trait Act {
         self.reads(at)
     }
 
-    /// Whether the reads test that something else responds (a BMC, the peer's sshd), so that [`Act::judge`] interprets
-    /// a timeout ([`crate::node::Output::LATE`]) itself. For any other action a timeout leaves the state unknown, and
+    /// Whether the reads test that something else responds (a BMC, the peer's sshd), so that [`Act::evaluate`] interprets
+    /// a timeout ([`crate::node::Output::TIMED_OUT`]) itself. For any other action a timeout leaves the state unknown, and
     /// the action is not evaluated.
     fn evaluates_timeouts(&self) -> bool {
         false
@@ -278,7 +278,7 @@ pub trait Act {
         None
     }
 
-    /// Whether each round of writes does only part of the work. The engine then calls [`Act::orders`] again until
+    /// Whether each round of writes does only part of the work. The engine then calls [`Act::writes`] again until
     /// nothing is missing.
     fn is_incremental(&self) -> bool {
         false

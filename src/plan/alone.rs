@@ -157,7 +157,7 @@ pub fn discard() -> Command {
     call("drop the commands that the old machine has missed".to_owned(), "discard", &[])
 }
 
-/// Reverts [`hold`].
+/// Reverts [`ban_until_caught_up`].
 pub fn release(ahead: At, name: &str) -> PlannedStep {
     let command = call(format!("let the VMs run on {name} again"), "release", &[CATCH_UP, BEHIND]);
     step("caught-up", format!("Note that {name} has caught up"), ahead, command)

@@ -24,7 +24,7 @@ impl Cancel {
         Self::install_handlers(false, last)
     }
 
-    /// Like [`Cancel::listen`], but the first press ends the process until [`Cancel::patient`] is called. For the phase
+    /// Like [`Cancel::listen`], but the first press ends the process until [`Cancel::enable_graceful_stop`] is called. For the phase
     /// in which nothing has been changed yet.
     pub fn listen_with_immediate_exit() -> anyhow::Result<Self> {
         Self::install_handlers(true, || {})

@@ -8,7 +8,7 @@
 //! written when the run ended; the change that it announced was not made, so the line is dropped. Any other unreadable
 //! content is an error, because guessing could lose data.
 //!
-//! Format 1 (before release 0.2) has no checksums. A run that opens such a journal rewrites it in format 2.
+//! Format 1 has no checksums. A run that opens such a journal rewrites it in format 2.
 //!
 //! The most recent runs are stored in full. Of earlier runs, only what `undo` and `status` need remains ([`trim`]).
 //!

@@ -106,7 +106,7 @@ pub fn author() -> String {
     format!("{user}@{}{}", rustix::system::uname().nodename().to_string_lossy(), from.unwrap_or_default())
 }
 
-/// The parsed parts of a line from [`who`].
+/// The parsed parts of a line from [`describe_owner`].
 #[derive(Debug, Clone, Copy)]
 pub struct LockOwner<'a> {
     /// The process id.
@@ -120,7 +120,7 @@ pub struct LockOwner<'a> {
 }
 
 impl<'a> LockOwner<'a> {
-    /// Returns `None` if the text is not a line from [`who`].
+    /// Returns `None` if the text is not a line from [`describe_owner`].
     pub fn parse(text: &'a str) -> Option<Self> {
         let (head, command) = text.strip_prefix("process ")?.split_once(": hapair ")?;
         let (head, author) = head.split_once(", by ").map_or((head, None), |(head, author)| (head, Some(author)));

@@ -1,6 +1,6 @@
 //! The wizard: asks only what is left to decide, and writes an answers file that every other command can use.
 //!
-//! The next question depends only on the answers so far and on the facts about the machines ([`Known::next`]). Each
+//! The next question depends only on the answers so far and on the facts about the machines ([`QuestionContext::next`]). Each
 //! answer goes into the text of an answers file ([`draft::Draft`]), which the regular loader validates, so the wizard
 //! accepts nothing that a file could not contain. An [`asker::Asker`] presents the questions.
 

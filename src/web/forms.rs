@@ -125,7 +125,7 @@ impl Form {
         given.chain(self.fields.iter().map(|field| (field.name.as_str(), field.kind, field.required)))
     }
 
-    /// The JSON Schema of what [`Self::typed`] accepts.
+    /// The JSON Schema of what [`Self::values_from_json`] accepts.
     pub(super) fn schema(&self) -> Value {
         let property = |(name, kind, _): (&str, Kind, bool)| {
             let field = self.fields.iter().find(|field| field.name == name);

@@ -81,7 +81,7 @@ impl Release {
         rest.is_empty() || after(rest, code) == Some("")
     }
 
-    /// A regular expression that accepts the same names as [`Release::is`].
+    /// A regular expression that accepts the same names as [`Release::matches_name`].
     fn pattern(&self) -> String {
         let between = "[ _()-]*";
         let word = |word: &str| any_case(word) + between;

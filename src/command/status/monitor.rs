@@ -59,7 +59,7 @@ impl Monitor {
         Self { setup, nodes: At::BOTH.map(|_| Mutex::new(Connection::New)), reports: Mutex::default() }
     }
 
-    /// Like [`ClusterStatus::look`]. If a node is lost during the query, `on_loss` is called at once, as in
+    /// Like [`ClusterStatus::query`]. If a node is lost during the query, `on_loss` is called at once, as in
     /// [`Monitor::ping`].
     pub fn query(&self, on_loss: &OnLoss<'_>) -> ClusterStatus {
         let nodes = At::both(|at| {

@@ -119,7 +119,9 @@ pub(super) fn render(shown: &StatusReport<'_>) -> String {
     for mirror in &status.mirrors {
         gauges.flag("mirror_healthy", &[("resource", &mirror.resource)], mirror.healthy());
     }
-    features::ALL.iter().for_each(|feature| feature.add_metrics(answers, status, &mut gauges));
+    for feature in features::ALL {
+        feature.add_metrics(answers, status, &mut gauges);
+    }
     let family = |(name, help): &(&str, &str)| {
         let samples = gauges.samples.get(name)?;
         Some(format!("# HELP hapair_{name} {help}\n# TYPE hapair_{name} gauge\n{samples}"))

@@ -161,7 +161,7 @@ impl NodeStatus {
         self.notes.get(&format!("split-brain-{resource}")).map(String::as_str)
     }
 
-    /// Parses the outputs of [`reads`], and of what [`NodeStatus::look`] adds to them.
+    /// Parses the outputs of [`reads`], and of what [`NodeStatus::query`] adds to them.
     pub fn parse(answers: &Answers, outputs: &Outputs) -> Self {
         let kept = fencing::parse(&outputs["fencing"]);
         let replicas = replicas::parse(answers, &outputs["drbd"]);

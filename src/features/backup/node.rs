@@ -212,7 +212,7 @@ fn run(verb: NodeCommand) -> Result<bool> {
         NodeCommand::Connect => connect::run(host)?,
         NodeCommand::IsConnected => return Ok(connect::is_done()),
         NodeCommand::RepositoryId { copy } => {
-            print(&connect::repository_id(copy.map_or(RepositoryChoice::First, |_| RepositoryChoice::Copy))?)?
+            print(&connect::repository_id(copy.map_or(RepositoryChoice::First, |_| RepositoryChoice::Copy))?)?;
         }
         NodeCommand::InstallId => print(&host::install_id())?,
         NodeCommand::IsBusy { work } => {

@@ -28,7 +28,7 @@ pub(super) struct Lan {
 }
 
 impl Lan {
-    /// Listens on `address` and `port`, and forwards to the same port at the address that [`behind`] returns. Fails if
+    /// Listens on `address` and `port`, and forwards to the same port at the address that [`backend_address`] returns. Fails if
     /// the port is in use.
     pub(super) fn open(address: &str, port: u16) -> Result<Lan> {
         let inner = (backend_address(address)?, port);

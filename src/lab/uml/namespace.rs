@@ -18,7 +18,7 @@ use crate::lab::command;
 use crate::lab::program::program_file;
 
 /// Environment variable that is set inside the namespace, so that the inner hapair knows where it is. The value is what
-/// [`entrance`] returns.
+/// [`enter_command`] returns.
 const MARK: &str = "HAPAIR_NAMESPACE";
 
 /// Exit code of a program that was ended by Ctrl-C.

@@ -123,7 +123,7 @@ pub fn query() -> Cmd {
     Cmd::read_sh(&format!("{SOFTDOG}{QUERY}"), [] as [&str; 0])
 }
 
-/// Parses the output of [`look`].
+/// Parses the output of [`query`].
 ///
 /// # Errors
 /// When the output is incomplete, with a message for the user.

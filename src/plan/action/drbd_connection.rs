@@ -217,7 +217,7 @@ impl Act for DrbdConnection {
     }
 }
 
-/// Parses each node's output of [`drbd::look`] into its view of the resource.
+/// Parses each node's output of [`drbd::query`] into its view of the resource.
 pub(super) fn views(states: [&Output; 2], resource: &str, minor: u32) -> [View; 2] {
     states.map(|state| drbd::view(state, resource, minor))
 }

@@ -46,7 +46,7 @@ pub fn query(pair: &Pair, actions: &[&PlannedAction]) -> Result<QueryResults, (A
     run_reads(pair, actions, |action, at| action.reads(at))
 }
 
-/// Like [`look`], for an action whose write commands have already run.
+/// Like [`query`], for an action whose write commands have already run.
 pub(super) fn watch(pair: &Pair, action: &PlannedAction) -> Result<QueryResults, (At, TransportError)> {
     run_reads(pair, &[action], |action, at| action.watches(at))
 }

@@ -80,7 +80,7 @@ impl Install {
     /// The second value has notes for the user.
     ///
     /// # Errors
-    /// A [`Failure`](crate::run::failure::Failure) when these are not the nodes of this pair; see [`super::judge`].
+    /// A [`Failure`](crate::run::failure::Failure) when these are not the nodes of this pair; see [`super::evaluate`].
     pub fn load_or_create(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<(Self, Vec<String>)> {
         let own = Self::load_for(state, records)?;
         let id = own.as_ref().map(|own| own.id.as_str());

@@ -86,7 +86,7 @@ impl Sink for Plain {
             }
             Event::ActionDone { node, .. } => self.waits.retain(|(of, _), _| of != node),
             Event::StepDone { step, seconds, changed: true } => {
-                self.times.push((step.clone(), words::duration(*seconds)))
+                self.times.push((step.clone(), words::duration(*seconds)));
             }
             Event::Waiting { node, what, progress, seconds, .. } => {
                 let percent = progress.as_ref().and_then(words::percent);

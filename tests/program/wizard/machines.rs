@@ -14,7 +14,7 @@ const FIRST: &str = "root@198.18.77.1";
 const SECOND: &str = "root@198.18.77.2";
 
 /// A question for these machines: its text, an invalid answer, the expected error message, and the valid answer.
-struct Question {
+struct Exchange {
     question: String,
     wrong: String,
     told: &'static str,
@@ -22,7 +22,7 @@ struct Question {
 }
 
 /// All questions, in order. Each BMC is given as address, user and password.
-fn questions(bmcs: &[[String; 3]]) -> Vec<Question> {
+fn questions(bmcs: &[[String; 3]]) -> Vec<Exchange> {
     let [one, two] = bmcs else { panic!("two BMCs: {bmcs:?}") };
     let typed = |text: &str| format!("{text}\r");
     let lines: [(&str, &str, &str, &str); 38] = [
@@ -65,7 +65,7 @@ fn questions(bmcs: &[[String; 3]]) -> Vec<Question> {
         ("Should both machines serve a web page", "zz", NOTHING, ""),
         ("In which file should the answers be saved", "/no/such/folder/x", "there is no folder", ""),
     ];
-    let asked = |(question, wrong, told, right): (&str, &str, _, &str)| Question {
+    let asked = |(question, wrong, told, right): (&str, &str, _, &str)| Exchange {
         question: question.to_owned(),
         wrong: typed(wrong),
         told,
@@ -173,8 +173,8 @@ fn nobody_is_asked_without_a_terminal() {
 }
 
 /// Answers the questions before index `number`, and waits for that question. An index past the end means the last menu.
-fn until(screen: &mut Screen, questions: &[Question], number: usize) {
-    for Question { question, right, .. } in &questions[..number] {
+fn until(screen: &mut Screen, questions: &[Exchange], number: usize) {
+    for Exchange { question, right, .. } in &questions[..number] {
         screen.wait(question);
         screen.press(right);
     }
@@ -182,7 +182,7 @@ fn until(screen: &mut Screen, questions: &[Question], number: usize) {
 }
 
 /// Quits the wizard at one question. At the question about the device, the window is resized first.
-fn ctrl_c(questions: &[Question], left_at: usize) {
+fn ctrl_c(questions: &[Exchange], left_at: usize) {
     let at = questions.get(left_at).map_or(LAST, |asked| &asked.question);
     let folder = tempfile::tempdir().unwrap();
     let mut screen = Screen::start(wizard(folder.path(), &[]), 24, 80);
@@ -197,7 +197,7 @@ fn ctrl_c(questions: &[Question], left_at: usize) {
 }
 
 /// Presses Ctrl-C outside any question, where it arrives as a signal.
-fn ctrl_c_while_the_machines_are_looked_at(questions: &[Question]) {
+fn ctrl_c_while_the_machines_are_looked_at(questions: &[Exchange]) {
     let folder = tempfile::tempdir().unwrap();
     let mut screen = Screen::start(wizard(folder.path(), &[]), 24, 80);
     until(&mut screen, questions, 3);
@@ -219,13 +219,13 @@ fn assert_quit_cleanly(screen: &mut Screen, folder: &Path, at: &str) {
 
 /// Goes from the first question to the finished pair. At each question it goes back, presses `?` and gives invalid
 /// input; during the install it resizes the window.
-fn the_whole_way(questions: &[Question]) {
+fn the_whole_way(questions: &[Exchange]) {
     let folder = tempfile::tempdir().unwrap();
     let mut screen = Screen::start(wizard(folder.path(), &[]), 24, 80);
     // Refusing a host key leads back to that machine's question. An accepted key is not asked about again.
-    let mut earlier: Option<&Question> = None;
+    let mut earlier: Option<&Exchange> = None;
     for asked in questions {
-        let Question { question, wrong, told, right } = asked;
+        let Exchange { question, wrong, told, right } = asked;
         screen.wait(question);
         if let Some(earlier) = earlier {
             back_and_again(&mut screen, earlier, question);
@@ -264,7 +264,7 @@ fn the_whole_way(questions: &[Question]) {
 }
 
 /// Presses Esc, repeats the previous answer, and waits for the question to return.
-fn back_and_again(screen: &mut Screen, earlier: &Question, question: &str) {
+fn back_and_again(screen: &mut Screen, earlier: &Exchange, question: &str) {
     screen.press(ESC);
     screen.wait(&earlier.question);
     screen.gone(question);

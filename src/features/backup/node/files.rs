@@ -142,7 +142,7 @@ fn send(mut stream: impl Read) -> Result<()> {
         match stream.read(&mut buffer)? {
             0 => return Ok(()),
             count => {
-                reply_line(&format!("data {}", base64::engine::general_purpose::STANDARD.encode(&buffer[..count])))?
+                reply_line(&format!("data {}", base64::engine::general_purpose::STANDARD.encode(&buffer[..count])))?;
             }
         }
     }

@@ -134,7 +134,7 @@ impl Restic {
         loop {
             match attempt() {
                 Err(error) if error_matches(&error, diagnose::is_locked) => {
-                    host::log("waiting: the repository is locked")
+                    host::log("waiting: the repository is locked");
                 }
                 result => return result,
             }
