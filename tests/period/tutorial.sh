@@ -1410,9 +1410,9 @@ secrets
 
 # === hosts: Give both nodes their names and let them find each other
 #
-# DRBD, OCFS2 and the cluster all identify a node by what `uname -n` prints: a configuration file that names another
-# node is for another machine. Both names must resolve to the addresses of the cluster's own network, without a name
-# server, since the cluster has to work when the name server does not.
+# DRBD, OCFS2 and the cluster all identify a node by what `uname -n` prints: the name in their configuration files must
+# match it. Both names must resolve to the addresses of the cluster's own network, without a name server, since the
+# cluster has to work when the name server does not.
 #
 # Warning: A node that already runs a cluster or DRBD under another name is refused, not renamed.
 
@@ -1439,9 +1439,10 @@ on 2 sh -c '[ ! -d "${1%/*}" ] || echo '\''manage_etc_hosts: false'\'' >"$1"' sh
 
 # === partition: Find or create the partition for DRBD
 #
-# DRBD mirrors one partition of each node to the other. It must exist on both nodes, hold nothing that anybody wants to
-# keep, and have the same usable size: DRBD uses only the size of the smaller one, and refuses a peer that becomes
-# smaller later. This step never writes to the partition itself, and changes no existing entry of a partition table.
+# DRBD mirrors one partition of each node to the other. The partition must exist on both nodes, hold nothing that
+# anybody wants to keep, and have the same usable size: DRBD uses only the size of the smaller partition, and refuses a
+# peer that becomes smaller later. This step never writes to the partition itself, and changes no existing entry of a
+# partition table.
 #
 # Warning: Disk names can change. A name under /dev/disk/by-id always means the same disk; /dev/sda3 may mean another one after any boot of a node with several disks.
 
@@ -1467,8 +1468,8 @@ on both sh -c '[ -b "$1" ] || { echo "there is no $1" >&2; exit 1; }' sh /dev/sd
 # === xen: Install the hypervisor and boot it by default
 #
 # Xen runs below Linux: the machine boots Xen, and Xen boots Linux as its privileged domain (dom0). So the boot loader
-# must choose Xen, and dom0 must be told how much memory it may use: without `dom0_mem` it takes all of it, and has to
-# give some back, slowly, for each virtual machine.
+# must choose Xen, and dom0 must be told how much memory it may use: without `dom0_mem` dom0 takes all memory, and has
+# to give some back, slowly, for each virtual machine.
 #
 # Warning: With Secure Boot on, GRUB refuses to load Xen. Such a node is refused.
 
@@ -1517,8 +1518,8 @@ on both sh -c "$(program boot-entry)" sh /boot/grub/menu.lst dom0_mem=1024M
 
 # === xen-boot: Boot both nodes into Xen, one after the other
 #
-# Xen only starts with a reboot. One node goes first, and the other follows only when the first is back: so one of them
-# is always up, and a mistake in the boot loader costs one node and not two.
+# Xen starts only with a reboot. The second node reboots only when the first is back, so one node is always up, and a
+# mistake in the boot loader's configuration affects only one node.
 #
 # Warning: Both nodes reboot. Whatever else runs on them is stopped.
 
@@ -1551,9 +1552,9 @@ wait_for 2 60 'grep -q '\'' [0-9A-F]*:1F42 [0-9A-F]*:0000 0A '\'' /proc/net/tcp'
 
 # === drbd-module: Load DRBD's kernel module, now and at boot
 #
-# DRBD does its work in the kernel. The module must exist for the running kernel (under Xen: the one that was booted
-# with it), be loaded, and be loaded again at each boot. The module's version decides which dialect DRBD's configuration
-# file is written in, whatever version the tools have.
+# DRBD does its work in the kernel. The module must exist for the running kernel (under Xen: the kernel of dom0), be
+# loaded, and be loaded again at each boot. The module's version decides which dialect DRBD's configuration file is
+# written in, whatever version the tools have.
 
 # install drbd8-utils and 3 more packages
 give both sh -c "$(program packages)" sh '' 'corosync pacemaker heartbeat' drbd8-utils drbd8-source module-assistant build-essential <"$work/program-packages-input"
@@ -1576,8 +1577,8 @@ on both sh -c "$(program kernel-module)" sh drbd sysv %2Fetc%2Fmodules-load.d%2F
 #
 # OCFS2 lets both nodes mount the same file system at the same time. Its own cluster layer, o2cb, must know both nodes
 # by their numbers, names and addresses, and be online on both, before anything can be mounted. A node that can't write
-# its heartbeat to the disk for a minute resets itself, so that it can't write later, when the other node no longer
-# expects it.
+# its heartbeat to the disk for a minute resets itself, so that it can't write to the disk after the other node has
+# declared it dead.
 
 # install ocfs2-tools
 give both sh -c "$(program packages)" sh '' 'corosync pacemaker heartbeat' ocfs2-tools <"$work/program-packages-input"
@@ -1632,15 +1633,15 @@ unless both '/etc/init.d/o2cb status | grep -q "Checking O2CB cluster .*: Online
 # wait: "bring o2cb online" to take effect
 wait_for both 30 '/etc/init.d/o2cb status | grep -q "Checking O2CB cluster .*: Online"'
 
-# To check that it worked: `o2cb cluster-status` says `Cluster 'ocfs2' is online` on both nodes (Ubuntu 7.10: `/etc/init.d/o2cb status` shows `Online`; its exit code says nothing)
+# To check that it worked: `o2cb cluster-status` says `Cluster 'ocfs2' is online` on both nodes (Ubuntu 7.10: `/etc/init.d/o2cb status` shows `Online`; its exit code does not show the state)
 
 
 # === drbd-resource: Configure the DRBD resource and connect both sides
 #
-# The resource defines which device of each node is mirrored, and over which addresses. The file must be the same on
-# both nodes. DRBD's own metadata is created at the end of the device, once: if it were recreated, DRBD would no longer
-# know which side is good. Without `allow-two-primaries` the second node could never be Primary, and live migration
-# would be impossible.
+# The DRBD resource defines which device of each node is mirrored, and over which addresses. Its configuration file must
+# be the same on both nodes. DRBD's own metadata is created at the end of the device, once: if the metadata were
+# recreated, DRBD would no longer know which node has the good data. Without `allow-two-primaries` the second node could
+# never be Primary, and live migration would be impossible.
 #
 # Warning: The contents of the device are lost, if the answers consent to that by naming it (`erase`). Its first and last MiB are kept in /var/lib/hapair. Such a consent is valid once, and never covers data of this cluster.
 
@@ -1714,7 +1715,7 @@ wait_for 1 300 'drbdadm cstate r0 | grep -q -e Connected -e Sync'
 #
 # After `create-md` both sides are Inconsistent: neither is known to be good. One of them has to be declared the good
 # one, once, and copied to the other. A node may become Primary only on good data. With `initial_sync: skip` both are
-# declared equal instead. That is right if both devices are new, since a file system is created on them afterwards.
+# declared equal instead. That is safe if both devices are new, since a file system is created on them afterwards.
 #
 # Warning: Copying a large device takes hours. You may stop hapair meanwhile; the copy goes on, and the same command continues the install.
 
@@ -1746,9 +1747,9 @@ on both sh -c "$(program drbd-role)" sh r0
 
 # === mkfs: Create the cluster file system
 #
-# The OCFS2 is created once, on one node, on the DRBD device (never on the partition beneath it); DRBD copies it to the
-# other node. Its label is the cluster's name, and it has slots for two nodes. It belongs to o2cb's cluster, so that no
-# other cluster can mount it by mistake.
+# The OCFS2 file system is created once, on one node, on the DRBD device (never on the partition beneath it); DRBD
+# copies it to the other node. Its label is the cluster's name, and it has slots for two nodes. It belongs to o2cb's
+# cluster, so that no other cluster can mount it by mistake.
 
 # create OCFS2 on /dev/drbd0
 on 1 sh -c "$(program filesystem)" sh "$(look 1 sh -c "$(program partition)" sh /dev/drbd0 '' r0 '')" /dev/drbd0 '' r0 '' ocfs2 ocfs2 '' 2 '' ''
@@ -1766,8 +1767,9 @@ wait_for 1 300 'drbdadm cstate r0 | grep -q -e Connected -e Sync'
 
 # === mount: Mount the file system on both nodes
 #
-# The configuration and the disks of the virtual machines are stored here, at the same path on both nodes. What one node
-# writes, the other must be able to read at once: hapair tests that with a small file from each side.
+# The configuration and the disks of the virtual machines are stored on the shared file system, at the same path on both
+# nodes. What one node writes, the other must be able to read at once: hapair tests that with a small file from each
+# node.
 
 # mount /dev/drbd0 on /drbd0
 on both sh -c "$(program mount)" sh /dev/drbd0 /drbd0 ocfs2 noatime,_netdev fs-r0-clone
@@ -1778,14 +1780,14 @@ on 2 sh -c "$(program cross-read)" sh /drbd0 node2
 # wait: each node to read what the other wrote
 wait_for 1 60 '[ -s /drbd0/.hapair-node1 ] && [ -s /drbd0/.hapair-node2 ]'
 
-# To check that it worked: `mount | grep ocfs2` on both nodes; a file written on one is there on the other
+# To check that it worked: `mount | grep ocfs2` on both nodes; a file written on one node is visible on the other
 
 
 # === ssh-keys: Let root on each node log in to the other
 #
 # Live migration with Xen needs a login: `xl migrate` sends the memory of a running machine through SSH, as root, and
-# nobody is there to answer a question. The tutorial's fencing (external/ssh) logs in as well. So each side must know
-# the other's root key and host key.
+# nobody is there to answer a prompt. The tutorial's fencing (external/ssh) logs in as well. So each node must know the
+# other's root key and host key.
 #
 # Warning: Whoever becomes root on one node is root on the other. In a pair that shares its storage that is the case anyway.
 
@@ -1816,10 +1818,10 @@ on 2 sh -c "$(program host-names)" sh /root/.ssh/known_hosts %2Froot%2F.ssh%2Fkn
 
 # === messaging: Form the cluster
 #
-# Each node must know at all times whether the other one is alive, and both must agree on who decides. On Debian
-# Corosync does that (it replaced Heartbeat), and Pacemaker on top of it decides what runs where. Messages are encrypted
-# and authenticated with a shared key: otherwise anybody on that network could take part. With a second link, one pulled
-# cable does not look like a dead node.
+# Each node must know at all times whether the other one is alive, and both must agree on which node coordinates the
+# cluster. On Debian Corosync provides this (it replaced Heartbeat), and Pacemaker on top of it decides what runs where.
+# Messages are encrypted and authenticated with a shared key: otherwise anybody on that network could take part. With a
+# second link, one pulled cable does not look like a dead node.
 #
 # Warning: A node that already belongs to another cluster is refused, not taken over.
 
@@ -1947,9 +1949,9 @@ wait_for both 300 'sh /root/cluster/ready.sh members'
 
 # === cib-bootstrap: Load the cluster's properties
 #
-# The properties say what the cluster does when something goes wrong: fence a node that it has lost, stop everything
-# without quorum, leave a VM where it is when its old node comes back. hapair loads them with the cluster's own tool and
-# reads them back; the file on disk must never be edited while the cluster runs.
+# The cluster properties say what the cluster does when something goes wrong: fence a node that it has lost, stop
+# everything without quorum, leave a VM where it is when its old node comes back. hapair loads the properties with the
+# cluster's own tool and reads them back; the CIB file on disk must never be edited while the cluster runs.
 
 # write /root/cluster/load.sh
 write both /root/cluster/load.sh 0755 root:root %2Froot%2Fcluster%2Fload.sh '' <<'END'
@@ -2033,15 +2035,15 @@ unless 1 'sh /root/cluster/load.sh check crm_config /root/cluster/bootstrap.xml'
 # wait: "load the cluster's properties" to take effect
 wait_for 1 120 'sh /root/cluster/load.sh check crm_config /root/cluster/bootstrap.xml'
 
-# To check that it worked: `cibadmin -Q -o crm_config` shows them; `crm_attribute -G -n stonith-enabled` says value=true (Ubuntu 7.10: `cibadmin -Q -o crm_config`)
+# To check that it worked: `cibadmin -Q -o crm_config` shows the properties; `crm_attribute -G -n stonith-enabled` says value=true (Ubuntu 7.10: `cibadmin -Q -o crm_config`)
 
 
 # === stonith: Let each node switch the other off
 #
-# When a node goes silent, the other one can't know whether it is dead or only cut off. Before it takes over what ran
-# there, it must be sure: so it switches the silent node off ("shoot the other node in the head"). Without that both
-# might run the same VM and write to the same disk. The node that runs more VMs is shot later than the other, so that they
-# don't shoot each other.
+# When a node stops responding, its peer can't know whether the node is dead or only disconnected. Before a failover,
+# the peer must be sure, so it fences the silent node by switching it off (STONITH, "shoot the other node in the head").
+# Without fencing, both nodes might run the same VM and write to the same disk. A fencing delay protects the node that
+# runs more VMs, so that the nodes don't fence each other at the same time.
 #
 # Warning: From here on a node that is silent for about 20 seconds may be switched off by its peer.
 
@@ -2093,13 +2095,13 @@ wait_for both 120 'sh /root/cluster/ready.sh fencing'
 
 # === boot: Bring up the storage at each boot, and prove fencing
 #
-# With one mirror per VM, a unit brings up all mirrors at boot, and a VM's agent promotes its own. With `layout: ocfs2`,
-# after a reboot the DRBD resource has to become Primary and be mounted before the cluster starts a VM on it. At `halt`
-# the order is reversed: the VMs leave, then the file system is unmounted, then DRBD is demoted, and only then may O2CB
-# and the network stop. With `start: cluster` the cluster itself does this, with clones on both nodes and order and
-# colocation constraints. With `start: script` a boot script does it, as on the page. At the end each node really
-# switches the other one off, one after the other. A fencing device that answers may still belong to the wrong machine;
-# the only proof is a machine that went down, and came back with everything that it ran.
+# With one mirror per VM, a systemd unit brings up all mirrors at boot, and each VM's resource agent promotes that VM's
+# mirror. With `layout: ocfs2`, after a reboot the DRBD resource has to become Primary and be mounted before the cluster
+# starts a VM on it. At `halt` the order is reversed: the VMs leave, then the file system is unmounted, then DRBD is
+# demoted, and only then may O2CB and the network stop. With `start: cluster` the cluster itself does this, with clones
+# on both nodes and order and colocation constraints. With `start: script` a boot script does it, as in the tutorial. At
+# the end of this step, each node in turn really fences its peer. A fencing device that responds may still belong to the
+# wrong machine; the only proof is a machine that went down, and came back with everything that it ran.
 #
 # Warning: Each node is switched off once, without warning, the first by a command, the second by the cluster itself, after the cluster link was cut on purpose (also by a command if fencing uses SSH, which needs that link, if the link can't be cut, or while VMs run). No VM is defined yet. If the pair has VMs and its fencing was changed, move them away first.
 #
@@ -2257,9 +2259,9 @@ update-rc.d -f "$service" remove >/dev/null && update-rc.d "$service" "$@"' sh d
 
 # === vms: Define the virtual machines as cluster resources
 #
-# Both nodes have each VM's disk and configuration: its own mirror, or a folder on the shared mount. The cluster
-# starts it on one of them, monitors it, live-migrates it when it has to leave a node, and starts it on the other one
-# when its node is lost.
+# Both nodes have each VM's disk and configuration; the disk is on the VM's own mirror, or in a folder on the shared
+# mount. The cluster starts the VM on one node and monitors it. When the VM has to leave that node, the cluster
+# live-migrates it. When that node fails, the cluster starts the VM on the other node.
 #
 # Warning: An image that is copied to the shared mount is copied through DRBD, at the speed of the link.
 
@@ -2348,9 +2350,9 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 
 # === verify: Check the whole stack
 #
-# Each step has checked its own part. This one checks the current state of the whole, from both nodes: DRBD Primary and
-# UpToDate on both, the file system mounted for writing, both nodes online with quorum, fencing enabled and its device
-# running, each VM running exactly once, according to the hypervisor and not only to the cluster.
+# Each step has checked its own part. This step checks the current state of the whole pair, from both nodes: DRBD
+# Primary and UpToDate on both, the file system mounted for writing, both nodes online with quorum, fencing enabled and
+# its device running, each VM running exactly once, according to the hypervisor and not only to the cluster.
 
 # check the whole stack
 unless both 'sh /root/cluster/ready.sh all' crm_mon -1
