@@ -55,15 +55,42 @@ fn yaml_files(name: &str, least: usize) -> Vec<PathBuf> {
     files
 }
 
+/// Adds a line `POINTER = VALUE` for each scalar and each empty collection.
+fn flatten(pointer: &str, value: &serde_json::Value, lines: &mut Vec<String>) {
+    match value {
+        serde_json::Value::Object(map) if !map.is_empty() => {
+            for (key, value) in map {
+                flatten(&format!("{pointer}/{key}"), value, lines);
+            }
+        }
+        serde_json::Value::Array(items) if !items.is_empty() => {
+            for (index, value) in items.iter().enumerate() {
+                flatten(&format!("{pointer}/{index}"), value, lines);
+            }
+        }
+        _ => lines.push(format!("{pointer} = {value}\n")),
+    }
+}
+
+/// The golden file of tutorial.yaml has every value that is not `null`. The other golden files have only the differences from it.
 #[test]
 fn good_files_load_as_expected() {
-    let mut wrong = Vec::new();
+    let values = |path: &Path| {
+        let loaded = read(&fs::read_to_string(path).unwrap()).unwrap_or_else(|problems| panic!("{path:?}\n{problems}"));
+        let (found, mut lines) = (Golden { answers: &loaded.answers, warnings: &loaded.warnings }, Vec::new());
+        flatten("", &serde_json::to_value(&found).unwrap(), &mut lines);
+        lines.retain(|line| !line.ends_with(" = null\n"));
+        lines
+    };
+    let tutorial = folder("good").join("tutorial.yaml");
+    let (base, mut wrong) = (values(&tutorial), Vec::new());
     for path in yaml_files("good", 15) {
-        let source = fs::read_to_string(&path).unwrap();
-        let loaded = read(&source).unwrap_or_else(|problems| panic!("{path:?}\n{problems}"));
-        let found = Golden { answers: &loaded.answers, warnings: &loaded.warnings };
-        let found = format!("{}\n", serde_json::to_string_pretty(&found).unwrap());
-        wrong.extend(golden(&path.display().to_string(), &found, &path.with_extension("json")));
+        let own = values(&path);
+        let pointer = |line: &String| line.split(" = ").next().unwrap().to_owned();
+        let absent = base.iter().map(pointer).filter(|it| own.iter().all(|line| pointer(line) != *it));
+        let changed = own.iter().filter(|line| path == tutorial || !base.contains(line)).cloned();
+        let found: String = changed.chain(absent.map(|it| format!("{it} is absent\n"))).collect();
+        wrong.extend(golden(&path.display().to_string(), &found, &path.with_extension("values.txt")));
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }

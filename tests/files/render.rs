@@ -45,17 +45,25 @@ pub(crate) fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     found
 }
 
+/// A golden file that equals an earlier one is stored as a symbolic link to it.
 #[test]
 fn rendered_files_are_the_golden_ones() {
+    let mut stored: BTreeMap<Vec<u8>, PathBuf> = BTreeMap::new();
     for example in EXAMPLES {
         let (_, out) = rendered(example);
         let golden = root().join("tests/rendered").join(example);
         if std::env::var_os("UPDATE_GOLDEN").is_some() {
             let _ = fs::remove_dir_all(&golden);
             for (path, bytes) in files(out.path()) {
-                let path = golden.join(path);
-                fs::create_dir_all(path.parent().unwrap()).unwrap();
-                fs::write(path, bytes).unwrap();
+                let file = golden.join(&path);
+                fs::create_dir_all(file.parent().unwrap()).unwrap();
+                if let Some(first) = stored.get(&bytes) {
+                    let up = "../".repeat(path.components().count());
+                    std::os::unix::fs::symlink(Path::new(&up).join(first), file).unwrap();
+                } else {
+                    fs::write(file, &bytes).unwrap();
+                    stored.insert(bytes, Path::new(example).join(path));
+                }
             }
         }
         let (now, then) = (files(out.path()), files(&golden));
