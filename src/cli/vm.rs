@@ -437,7 +437,7 @@ mod tests {
         assert_eq!(described("change --tpm web"), Ok(Some(Change { keys: vec![key("tpm", "true")], eject: false })));
         assert_eq!(described("change web --eject"), Ok(Some(Change { keys: Vec::new(), eject: true })));
         assert_eq!(described("remove web --delete-disk"), Ok(Some(Remove { disk: true })));
-        assert!(described("change web").unwrap_err().contains("--memory"));
+        assert!(described("change web").unwrap_err().contains("hapair vm change --help"));
         assert_eq!(described("list"), Ok(None));
     }
 

@@ -72,7 +72,8 @@ fn either_node_recovers_alone_and_a_second_run_changes_nothing() {
         nodes[at] = survivor(WITHOUT_PEER, "");
         assert_eq!(recover_alone(&nodes, name, gone).unwrap(), exit::DONE);
         let called = || writes(&nodes[at]).iter().filter_map(function).collect::<Vec<_>>().join(" ");
-        let order = "confirm_off ban_peer accept_copy admit start_resources";
+        let order =
+            "attach_copy start_cluster confirm_off end_hold ban_peer accept_copy admit grant_quorum start_resources";
         assert_eq!(called(), order);
         assert_eq!(writes(&nodes[at])[0].argv[4], "claim");
         assert_eq!(recover_alone(&nodes, name, gone).unwrap(), exit::DONE);
@@ -81,13 +82,13 @@ fn either_node_recovers_alone_and_a_second_run_changes_nothing() {
 }
 
 #[test]
-fn a_survivor_without_quorum_gets_it_last() {
-    let view = crate::pair::cluster::ClusterView { quorum: false, nodes: Vec::new(), ..view() };
+fn a_survivor_whose_cluster_is_at_work_gets_a_shorter_plan() {
+    let view =
+        crate::pair::cluster::ClusterView { dc: Some("node1".to_owned()), quorum: true, nodes: Vec::new(), ..view() };
     let status = query(&answers(), [Some(Machine::new(WITHOUT_PEER)), None], &view);
     let node = Node { name: "node1".to_owned(), transport: survivor(WITHOUT_PEER, "") };
     let calls = calls(&alone::propose(&answers(), &status, &node, At::First).unwrap());
-    let order =
-        "attach_copy start_cluster confirm_off end_hold ban_peer accept_copy admit grant_quorum start_resources";
+    let order = "confirm_off ban_peer accept_copy admit start_resources";
     assert_eq!(calls.iter().filter_map(|call| call.split(' ').nth(1)).collect::<Vec<_>>().join(" "), order);
 }
 

@@ -170,10 +170,7 @@ fn a_resync_is_one_problem_that_allows_a_move_but_no_failover() {
 fn the_same_disk_is_attached_and_a_new_one_is_installed() {
     for (detail, command) in [
         ("A0:0:0:0:1:1", "node1: drbdadm attach vm-vm01"),
-        (
-            "inactive",
-            "node1: vgchange -a n hapair; hapair-mirrors || { vgchange -a y hapair && drbdadm attach vm-vm01; }",
-        ),
+        ("inactive", "node1: vgchange -a n hapair; hapair-mirrors"),
         ("", "here: hapair node replace-disk node1 --answers FILE"),
     ] {
         let detached = Machine::with("Connected ro:Primary/Secondary ds:Diskless/UpToDate", 0, detail);

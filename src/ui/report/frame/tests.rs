@@ -356,15 +356,20 @@ fn the_end_shows_times_and_the_summary() {
         "
 
 Done in 4 min 48 s: 7 actions changed something.
- ✔  step-1    1 min 12 s     –  step-4       skipped
- ✔  step-2    1 min 12 s     ✔  step-5    1 min 12 s
+ ✔  step-1    1 min 12 s
  ✔  step-3    1 min 12 s
+ ✔  step-5    1 min 12 s
 
 The pair is up.
 
   crm_mon -1"
     );
     assert_eq!(run.frame(289, 24), "");
+    for step in &mut run.model.steps {
+        step.changed = true;
+    }
+    let two_columns = times(&run.model, 80, PLAIN);
+    assert!(two_columns.len() == 3 && two_columns[0].contains("step-4"), "{two_columns:?}");
 }
 
 #[test]
