@@ -63,20 +63,8 @@ pub fn apply(world: &mut World, at: At, cmd: &Cmd, is_of_a_step: bool) -> Output
     }
 }
 
-/// Parts of the commands that change nothing that the model has.
-const WITHOUT_EFFECT: &[&str] = &[];
-
 fn require_known(cmd: &Cmd, is_of_a_step: bool) {
-    let line = cmd.argv.join(" ");
-    if !(is_of_a_step || WITHOUT_EFFECT.iter().any(|part| line.contains(part))) {
-        use std::io::Write as _;
-        let _ = std::fs::OpenOptions::new()
-            .append(true)
-            .create(true)
-            .open("/tmp/unknown-commands")
-            .unwrap()
-            .write_all(format!("{line:?}\n").as_bytes());
-    }
+    assert!(is_of_a_step, "the model does not know this command: {}", cmd.shown());
 }
 
 fn unit_verb(world: &mut World, at: At, verb: &str, unit: &str) -> Output {
