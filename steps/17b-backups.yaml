@@ -89,6 +89,10 @@ actions:
         - |
           for timer in hapair-backup hapair-backup-room; do systemctl disable --now $timer.timer; done
           systemctl stop 'hapair-backup*.service'
+          # After a power failure, the timer would have removed the temporary volumes and files of the last job.
+          for list in /var/lib/hapair/scratch-*; do
+            [ ! -e "$list" ] || /usr/local/sbin/hapair-backup clean "${list#*/scratch-}"
+          done
           [ ! -e /dev/hapair ] || lvremove -q -y --select 'lv_name =~ ^_backup' hapair || exit
           rm -rf /etc/hapair/backup /var/cache/hapair-backup /var/lib/hapair/backup-* /var/lib/hapair/last-backup \
             /usr/local/lib/hapair/backup /etc/systemd/system/hapair-backup* /usr/local/sbin/hapair-backup

@@ -59,6 +59,11 @@ cuts-12:
   date: 2027-01-04T19:26:24Z
   seconds: 933
   inputs: 46f2fae5ad041046
+dead-server:
+  commit: 6e182877
+  date: 2027-01-07T21:21:07Z
+  seconds: 1136
+  inputs: ea2c40c29aa43bd2
 devices:
   commit: 619a67c0
   date: 2027-01-03T10:00:25Z
