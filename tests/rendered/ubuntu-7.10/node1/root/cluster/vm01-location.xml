@@ -1,1 +1,1 @@
-
+../../../../kvm/node1/var/lib/hapair/processor
