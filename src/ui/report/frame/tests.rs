@@ -365,6 +365,7 @@ The pair is up.
   crm_mon -1"
     );
     assert_eq!(run.frame(289, 24), "");
+    run.model.steps.truncate(5);
     for step in &mut run.model.steps {
         step.changed = true;
     }
