@@ -314,6 +314,11 @@ ssh:
   date: 2027-01-04T15:29:45Z
   seconds: 2289
   inputs: 38e6c611068d7be8
+survivor:
+  commit: '98662945'
+  date: 2027-01-07T22:54:55Z
+  seconds: 1958
+  inputs: f65fa5865cf508b4
 test:
   commit: 63178fe4
   date: 2027-01-02T01:31:27Z
