@@ -110,10 +110,10 @@ histories-1:
   seconds: 1367
   inputs: 8357375c5208283e
 histories-2:
-  commit: 83dcfe5f
-  date: 2027-01-01T23:07:17Z
-  seconds: 1457
-  inputs: 86c5dafe7bc52a98
+  commit: 7144bf55
+  date: 2027-01-07T23:03:38Z
+  seconds: 1682
+  inputs: 2842070a57f1e770
 hot-swap:
   commit: 3354bfcd
   date: 2027-01-07T17:00:51Z
