@@ -4,11 +4,11 @@
 use std::path::Path;
 
 use anyhow::Result;
+use encoding_rs::UTF_8;
 
 use crate::answers::load::size::SMALLEST_DISK;
 use crate::answers::{HypervisorKind, Image, Machine, Origin, Os, Vm, written};
 use crate::command::print_message;
-use crate::encoding;
 use crate::node::Cmd;
 use crate::pair::guest::imported::{self, GuestDescription, UEFI_VARIABLES_BYTES, ovf, vmx};
 use crate::pair::guest::xml;
@@ -53,16 +53,14 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
         None => Cmd::read(["cat", "--", &origin.path]),
     };
     let Ok(output) = run(&read)? else { return Ok(None) };
-    // Everything that matters in an OVF descriptor is ASCII, whatever the descriptor's encoding.
-    let text = vmx::decode(&output.stdout).map_or_else(|| encoding::decode(&output.stdout), Ok);
-    let text = text.or_else(|at| file.descriptor().map(|_| output.text().into()).ok_or(at));
-    let text = text.map_err(|_| {
-        refuse(
-            vm,
-            format!("{} is neither a disk image nor text in UTF-8", origin.path),
-            "name the right file, or save it as UTF-8",
-        )
-    })?;
+    let declared = vmx::encoding(&output.stdout);
+    let (text, _, is_malformed) = declared.unwrap_or(UTF_8).decode(&output.stdout);
+    // A file that declares its encoding is text. Everything that matters in an OVF descriptor is ASCII, whatever the
+    // descriptor's encoding.
+    if is_malformed && declared.is_none() && file.descriptor().is_none() {
+        let what = format!("{} is neither a disk image nor text in UTF-8", origin.path);
+        return Err(refuse(vm, what, "name the right file, or save it as UTF-8"));
+    }
     let machine = match origin.machine {
         Machine::First => setup.answers.nodes[0].name.as_str(),
         Machine::Second => setup.answers.nodes[1].name.as_str(),

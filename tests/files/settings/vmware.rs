@@ -87,7 +87,8 @@ fn the_file_is_read_in_the_encoding_that_it_declares() {
     ] {
         let start = format!(".encoding = \"{encoding}\"\r\nsata0:0.present = TRUE\r\nsata0:0.fileName = \"");
         let file = [start.as_bytes(), bytes, b"\"\r\n"].concat();
-        assert_eq!(vmx::describe("a.vmx", &vmx::decode(&file).unwrap()).unwrap().disks, [name]);
+        let (text, ..) = vmx::encoding(&file).unwrap().decode(&file);
+        assert_eq!(vmx::describe("a.vmx", &text).unwrap().disks, [name]);
     }
 }
 

@@ -1,6 +1,5 @@
 //! Translates the `.vmx` file of a VMware guest. A [`Ledger`] tracks each key.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -48,10 +47,9 @@ fn settings(text: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// Decodes a `.vmx` file using the encoding that the file declares; `None` if it declares none.
-pub fn decode(bytes: &[u8]) -> Option<Cow<'_, str>> {
-    let label = settings(&String::from_utf8_lossy(bytes)).remove(".encoding")?;
-    Some(Encoding::for_label(label.as_bytes())?.decode(bytes).0)
+/// The encoding that a `.vmx` file declares; `None` if it declares none, or an unknown one.
+pub fn encoding(bytes: &[u8]) -> Option<&'static Encoding> {
+    Encoding::for_label(settings(&String::from_utf8_lossy(bytes)).get(".encoding")?.as_bytes())
 }
 
 /// Whether `text` is a `.vmx` file.
