@@ -40,9 +40,9 @@ impl Bond {
     pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
         file.set(&format!("{path}.name"), &self.name)?;
         for (key, cards) in MEMBERS.iter().zip(&self.members) {
-            cards.iter().enumerate().try_for_each(|(n, card)| file.set(&format!("{path}.{key}[{n}]"), card))?;
+            file.set(&format!("{path}.{key}"), cards)?;
         }
-        file.keyword(&format!("{path}.mode"), self.mode)
+        file.set(&format!("{path}.mode"), self.mode)
     }
 }
 

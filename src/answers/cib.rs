@@ -1,11 +1,9 @@
 //! The section `cib`.
 
-use anyhow::Result;
 use serde::Serialize;
 
 use super::load::read::{Reader, Section};
 use super::load::value;
-use super::written::File;
 
 /// A Pacemaker score: a number or INFINITY, as written in the CIB.
 pub type Score = String;
@@ -35,10 +33,3 @@ impl Reader<'_> {
     }
 }
 
-impl Cib {
-    /// Adds the section to an answers file.
-    pub(super) fn write(&self, file: &mut File) -> Result<()> {
-        file.set("cib.stickiness", &self.stickiness)?;
-        file.set("cib.failure_stickiness", &self.failure_stickiness)
-    }
-}

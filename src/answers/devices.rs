@@ -78,10 +78,10 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 impl Devices {
     pub(super) fn write(&self, file: &mut File, path: &str, nodes: &[NodeAnswers; 2]) -> Result<()> {
         for (key, word) in [("disk_bus", self.disk_bus.keyword()), ("nic_model", self.nic_model.keyword())] {
-            file.optional(&format!("{path}.{key}"), Some(word).filter(|word| *word != "virtio"))?;
+            file.set(&format!("{path}.{key}"), Some(word).filter(|word| *word != "virtio"))?;
         }
-        file.optional(&format!("{path}.cd"), self.cd.as_ref().map(|cd| cd.written(nodes)).as_deref())?;
-        file.optional(&format!("{path}.cd_sha256"), self.cd.as_ref().and(self.cd_sha256.as_deref()))
+        file.set(&format!("{path}.cd"), self.cd.as_ref().map(|cd| cd.written(nodes)))?;
+        file.set(&format!("{path}.cd_sha256"), self.cd.as_ref().and(self.cd_sha256.as_deref()))
     }
 }
 

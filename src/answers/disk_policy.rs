@@ -33,11 +33,11 @@ pub struct SnapshotSchedule {
 
 impl DiskPolicy {
     pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
-        file.optional(&format!("{path}.disk_rate"), self.disk_rate.map(written::size).as_deref())?;
-        file.optional(&format!("{path}.disk_iops"), self.disk_iops.map(|it| it.to_string()).as_deref())?;
+        file.set(&format!("{path}.disk_rate"), self.disk_rate.map(written::size))?;
+        file.set(&format!("{path}.disk_iops"), self.disk_iops)?;
         let Some(SnapshotSchedule { every, keep }) = self.snapshots else { return Ok(()) };
-        file.keyword(&format!("{path}.snapshots"), every)?;
-        file.set(&format!("{path}.keep_snapshots"), &keep.to_string())
+        file.set(&format!("{path}.snapshots"), every)?;
+        file.set(&format!("{path}.keep_snapshots"), keep)
     }
 }
 

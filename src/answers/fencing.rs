@@ -77,12 +77,8 @@ impl Fencing {
     /// Adds the section to an answers file.
     pub(super) fn write(&self, file: &mut File, nodes: &[NodeAnswers; 2]) -> Result<()> {
         self.method.write(file, "fencing", nodes)?;
-        if self.accept_unsafe_ssh {
-            file.set("fencing.accept_unsafe", "ssh")?;
-        } else if self.accept_unsafe_softdog {
-            file.set("fencing.accept_unsafe", "softdog")?;
-        }
-        Ok(())
+        let accepted = self.accept_unsafe_ssh.then_some("ssh").or(self.accept_unsafe_softdog.then_some("softdog"));
+        file.set("fencing.accept_unsafe", accepted)
     }
 }
 
@@ -96,9 +92,7 @@ impl FencingMethod {
                 }
             }
             FencingMethod::Sbd { devices, watchdog } => {
-                for (index, device) in devices.iter().enumerate() {
-                    file.set(&format!("{path}.devices[{index}]"), device)?;
-                }
+                file.set(&format!("{path}.devices"), devices)?;
                 file.set(&format!("{path}.watchdog"), watchdog)?;
             }
             FencingMethod::Watchdog { watchdog } => file.set(&format!("{path}.watchdog"), watchdog)?,

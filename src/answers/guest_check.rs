@@ -31,8 +31,8 @@ pub enum OnHang {
 impl GuestCheck {
     pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
         file.set(&format!("{path}.check"), &self.target)?;
-        file.set(&format!("{path}.check_timeout"), &self.timeout.to_string())?;
-        file.keyword(&format!("{path}.on_hang"), self.on_hang)
+        file.set(&format!("{path}.check_timeout"), self.timeout)?;
+        file.set(&format!("{path}.on_hang"), self.on_hang)
     }
 }
 

@@ -50,11 +50,9 @@ impl Hypervisor {
     /// replaces it again.
     pub(super) fn write(&self, file: &mut File) -> Result<()> {
         let kind = if self.kind == HypervisorKind::StandIn { HypervisorKind::Xen } else { self.kind };
-        file.keyword("hypervisor.kind", kind)?;
-        if self.tcg() {
-            file.keyword("hypervisor.accelerator", self.accelerator)?;
-        }
-        file.set("hypervisor.dom0_memory", &written::size(self.dom0_memory_mib << 20))
+        file.set("hypervisor.kind", kind)?;
+        file.set("hypervisor.accelerator", self.tcg().then_some(self.accelerator))?;
+        file.set("hypervisor.dom0_memory", written::size(self.dom0_memory_mib << 20))
     }
 
     /// Whether QEMU emulates the guests' processors.

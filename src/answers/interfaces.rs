@@ -29,8 +29,8 @@ impl StaticAddress {
 
     pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
         file.set(&format!("{path}.name"), &self.interface)?;
-        file.set(&format!("{path}.address"), &self.cidr())?;
-        file.optional(&format!("{path}.gateway"), self.gateway.map(|it| it.to_string()).as_deref())
+        file.set(&format!("{path}.address"), self.cidr())?;
+        file.set(&format!("{path}.gateway"), self.gateway)
     }
 }
 

@@ -1,11 +1,9 @@
 //! The list `networks`: the bridges that hapair creates for the VMs.
 
-use anyhow::Result;
 use serde::Serialize;
 
 use super::load::read::{Reader, Section};
 use super::load::{net, value};
-use super::written::File;
 
 /// The kernel's limit for the name of an interface.
 const LONGEST_NAME: usize = 15;
@@ -38,12 +36,6 @@ impl Network {
         self.vlan.map_or_else(|| self.interface.clone(), |id| format!("{}.{id}", self.interface))
     }
 
-    pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
-        file.set(&format!("{path}.bridge"), &self.bridge)?;
-        file.set(&format!("{path}.interface"), &self.interface)?;
-        file.optional(&format!("{path}.second_interface"), self.second_interface.as_deref())?;
-        file.optional(&format!("{path}.vlan"), self.vlan.map(|id| id.to_string()).as_deref())
-    }
 }
 
 impl Reader<'_> {

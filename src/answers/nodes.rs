@@ -83,13 +83,13 @@ impl NodeAnswers {
     pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
         let at = |key: &str| format!("{path}.{key}");
         file.set(&at("name"), &self.name)?;
-        file.optional(&at("later"), self.later.then_some("true"))?;
-        file.set(&at("ssh"), &self.ssh.to_string())?;
-        file.optional(&at("initial_ssh"), self.initial_ssh.as_ref().map(Connection::to_string).as_deref())?;
-        file.optional(&at("login_user"), self.login_user.as_deref())?;
-        file.optional(&at("host_key"), self.host_key.as_deref())?;
-        file.set(&at("address"), &self.address.to_string())?;
-        file.optional(&at("second_address"), self.second_address.map(|address| address.to_string()).as_deref())?;
+        file.set(&at("later"), self.later.then_some(true))?;
+        file.set(&at("ssh"), self.ssh.to_string())?;
+        file.set(&at("initial_ssh"), self.initial_ssh.as_ref().map(Connection::to_string))?;
+        file.set(&at("login_user"), &self.login_user)?;
+        file.set(&at("host_key"), &self.host_key)?;
+        file.set(&at("address"), self.address)?;
+        file.set(&at("second_address"), self.second_address)?;
         for (index, interface) in self.interfaces.iter().enumerate() {
             interface.write(file, &at(&format!("interfaces[{index}]")))?;
         }
@@ -97,7 +97,7 @@ impl NodeAnswers {
             Some(group) => file.set(&at("volume_group"), group)?,
             None => file.set(&at("device"), &self.device)?,
         }
-        file.optional(&at("erase"), self.erase.as_deref())
+        file.set(&at("erase"), &self.erase)
     }
 }
 

@@ -3,13 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::Result;
 use serde::Serialize;
 
 use super::Vm;
 use super::load::read::{Located, Reader, Section};
 use super::load::value;
-use super::written::File;
 
 /// A VM's position in the start order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -22,14 +20,6 @@ pub struct StartOrder {
     pub priority: Option<u16>,
 }
 
-impl StartOrder {
-    pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
-        for (index, name) in self.after.iter().enumerate() {
-            file.set(&format!("{path}.after[{index}]"), name)?;
-        }
-        file.optional(&format!("{path}.priority"), self.priority.map(|it| it.to_string()).as_deref())
-    }
-}
 
 /// Maps each VM to the VMs listed in its `after`.
 type Dependencies<'a> = BTreeMap<&'a str, Vec<&'a str>>;

@@ -1,11 +1,9 @@
 //! The section `packages`.
 
-use anyhow::Result;
 use serde::Serialize;
 
 use super::load::read::{Reader, Section};
 use super::load::value;
-use super::written::File;
 
 /// Where packages come from.
 #[derive(Debug, Clone, Serialize)]
@@ -21,9 +19,3 @@ impl Reader<'_> {
     }
 }
 
-impl Packages {
-    /// Adds the section to an answers file.
-    pub(super) fn write(&self, file: &mut File) -> Result<()> {
-        file.set("packages.mirror", self.mirror.as_deref().unwrap_or("none"))
-    }
-}

@@ -77,24 +77,18 @@ impl CloudInit {
 
 impl Provisioning {
     pub(super) fn write(&self, file: &mut File, path: &str, nodes: &[NodeAnswers; 2]) -> Result<()> {
-        self.os.map_or(Ok(()), |os| file.keyword(&format!("{path}.os"), os))?;
-        for (index, iso) in self.iso.iter().enumerate() {
-            file.set(&format!("{path}.iso[{index}]"), &iso.written(nodes))?;
-        }
-        file.optional(&format!("{path}.tpm"), self.tpm.then_some("true"))?;
+        let at = |key: &str| format!("{path}.{key}");
+        file.set(&at("os"), self.os)?;
+        file.set(&at("iso"), self.iso.iter().map(|iso| iso.written(nodes)).collect::<Vec<_>>())?;
+        file.set(&at("tpm"), self.tpm.then_some(true))?;
         let Some(cloud) = &self.cloud_init else { return Ok(()) };
-        let keys =
-            cloud.ssh_keys.iter().enumerate().map(|(index, key)| (format!("ssh_keys[{index}]"), Some(key.clone())));
-        let others = [
-            ("user", Some(cloud.user.clone())),
-            ("address", cloud.address.map(|(address, prefix)| format!("{address}/{prefix}"))),
-            ("gateway", cloud.gateway.map(|address| address.to_string())),
-            ("dns", cloud.dns.map(|address| address.to_string())),
-            ("user_data", cloud.user_data.as_ref().map(|own| own.path.clone())),
-            ("instance_id", cloud.instance_id.clone()),
-        ];
-        let mut all = keys.chain(others.map(|(key, value)| (key.to_owned(), value)));
-        all.try_for_each(|(key, value)| file.optional(&format!("{path}.cloud_init.{key}"), value.as_deref()))
+        file.set(&at("cloud_init.ssh_keys"), &cloud.ssh_keys)?;
+        file.set(&at("cloud_init.user"), &cloud.user)?;
+        file.set(&at("cloud_init.address"), cloud.address.map(|(address, prefix)| format!("{address}/{prefix}")))?;
+        file.set(&at("cloud_init.gateway"), cloud.gateway)?;
+        file.set(&at("cloud_init.dns"), cloud.dns)?;
+        file.set(&at("cloud_init.user_data"), cloud.user_data.as_ref().map(|own| &own.path))?;
+        file.set(&at("cloud_init.instance_id"), &cloud.instance_id)
     }
 }
 

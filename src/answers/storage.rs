@@ -129,19 +129,18 @@ impl Storage {
     /// Adds the section to an answers file.
     pub(super) fn write(&self, file: &mut File) -> Result<()> {
         match self.create {
-            Create::Bytes(bytes) => file.set("storage.create", &written::size(bytes))?,
-            create => file.keyword("storage.create", create)?,
+            Create::Bytes(bytes) => file.set("storage.create", written::size(bytes))?,
+            create => file.set("storage.create", create)?,
         }
-        file.keyword("storage.layout", self.layout)?;
+        file.set("storage.layout", self.layout)?;
         file.set("storage.resource", &self.resource)?;
-        file.set("storage.port", &self.port.to_string())?;
+        file.set("storage.port", self.port)?;
         file.set("storage.mount", &self.mount)?;
-        file.keyword("storage.initial_sync", self.initial_sync)?;
+        file.set("storage.initial_sync", self.initial_sync)?;
         match self.sync_rate {
-            SyncRate::BytesPerSecond(bytes) => file.set("storage.sync_rate", &written::size(bytes))?,
-            rate @ SyncRate::Auto => file.keyword("storage.sync_rate", rate)?,
+            SyncRate::BytesPerSecond(bytes) => file.set("storage.sync_rate", written::size(bytes))?,
+            rate @ SyncRate::Auto => file.set("storage.sync_rate", rate)?,
         }
-        file.keyword("storage.start", self.start)?;
-        Ok(())
+        file.set("storage.start", self.start)
     }
 }

@@ -238,17 +238,13 @@ impl Vm {
         let at = |key: &str| format!("{path}.{key}");
         file.set(&at("name"), &self.name)?;
         match &self.source {
-            VmSource::Config { path } => file.set(&at("config"), &format!("file:{path}"))?,
+            VmSource::Config { path } => file.set(&at("config"), format!("file:{path}"))?,
             VmSource::Made { memory_mib, vcpus, firmware, uefi_variables, definition, disks, interfaces } => {
-                file.set(&at("memory"), &written::size(memory_mib << 20))?;
-                file.set(&at("vcpus"), &vcpus.to_string())?;
-                if *firmware != Firmware::default() {
-                    file.keyword(&at("firmware"), firmware)?;
-                }
-                if let Some(origin) = uefi_variables {
-                    file.set(&at("uefi_variables"), &origin.written(nodes))?;
-                }
-                file.optional(&at("definition"), definition.as_ref().map(|definition| definition.path.as_str()))?;
+                file.set(&at("memory"), written::size(memory_mib << 20))?;
+                file.set(&at("vcpus"), vcpus)?;
+                file.set(&at("firmware"), (*firmware != Firmware::default()).then_some(firmware))?;
+                file.set(&at("uefi_variables"), uefi_variables.as_ref().map(|origin| origin.written(nodes)))?;
+                file.set(&at("definition"), definition.as_ref().map(|definition| definition.path.as_str()))?;
                 if let [disk] = &disks[..] {
                     disk.write(file, path, "disk", nodes)?;
                 } else {
@@ -263,22 +259,19 @@ impl Vm {
                         at(&format!("interfaces[{index}]"))
                     };
                     file.set(&format!("{place}.bridge"), &interface.bridge)?;
-                    file.optional(&format!("{place}.mac"), interface.mac.as_deref())?;
-                    file.optional(
-                        &format!("{place}.pci_bus"),
-                        interface.pci_bus.map(|bus| bus.to_string()).as_deref(),
-                    )?;
+                    file.set(&format!("{place}.mac"), &interface.mac)?;
+                    file.set(&format!("{place}.pci_bus"), interface.pci_bus)?;
                 }
             }
         }
         self.provisioning.write(file, path, nodes)?;
         self.devices.write(file, path, nodes)?;
-        file.optional(&at("shutdown_timeout"), self.shutdown_timeout.map(|seconds| seconds.to_string()).as_deref())?;
-        self.order.write(file, path)?;
+        file.set(&at("shutdown_timeout"), self.shutdown_timeout)?;
+        file.set(path, &self.order)?;
         self.disk_policy.write(file, path)?;
         self.check.as_ref().map_or(Ok(()), |check| check.write(file, path))?;
-        self.backup.map_or(Ok(()), |schedule| file.keyword(&at("backup"), schedule))?;
-        file.optional(&at("prefer"), self.prefer.as_deref())
+        file.set(&at("backup"), self.backup)?;
+        file.set(&at("prefer"), &self.prefer)
     }
 }
 
@@ -291,20 +284,18 @@ impl Disk {
     /// Adds the disk to an answers file, with its size at `key`.
     fn write(&self, file: &mut File, path: &str, key: &str, nodes: &[NodeAnswers; 2]) -> Result<()> {
         let at = |key: &str| format!("{path}.{key}");
-        file.optional(&at("number"), self.number.filter(|number| *number > 1).map(|it| it.to_string()).as_deref())?;
-        if self.bytes > 0 {
-            file.set(&at(key), &written::size(self.bytes))?;
-        }
+        file.set(&at("number"), self.number.filter(|number| *number > 1))?;
+        file.set(&at(key), (self.bytes > 0).then(|| written::size(self.bytes)))?;
         match &self.image {
-            Image::File { path } => file.set(&at("image"), &format!("file:{path}")),
+            Image::File { path } => file.set(&at("image"), format!("file:{path}")),
             Image::From(origin) => {
-                file.set(&at("from"), &origin.written(nodes))?;
-                file.optional(&at("sha256"), origin.download.as_ref().and_then(|it| it.sha256.as_deref()))?;
-                file.optional(&at("format"), origin.format.map(DiskFormat::keyword))?;
-                file.optional(&at("other_files"), origin.other_files.then_some("true"))?;
-                file.optional(&at("member"), origin.member.as_deref())
+                file.set(&at("from"), origin.written(nodes))?;
+                file.set(&at("sha256"), origin.download.as_ref().and_then(|it| it.sha256.as_deref()))?;
+                file.set(&at("format"), origin.format.map(DiskFormat::keyword))?;
+                file.set(&at("other_files"), origin.other_files.then_some(true))?;
+                file.set(&at("member"), origin.member.as_deref())
             }
-            image => file.keyword(&at("image"), image),
+            image => file.set(&at("image"), image),
         }
     }
 }

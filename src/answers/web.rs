@@ -2,12 +2,10 @@
 
 use std::net::Ipv4Addr;
 
-use anyhow::Result;
 use serde::Serialize;
 
 use super::load::read::{Reader, Section};
 use super::load::{net, value};
-use super::written::File;
 
 /// The network and TLS settings of the web interface.
 #[derive(Debug, Clone, Serialize)]
@@ -43,13 +41,3 @@ fn proxy(text: &str) -> Result<Ipv4Addr, String> {
     text.parse().ok().filter(Ipv4Addr::is_loopback).map_or_else(|| net::server(text), Ok)
 }
 
-impl Web {
-    pub(super) fn write(&self, file: &mut File) -> Result<()> {
-        file.set("web.port", &self.port.to_string())?;
-        for (index, proxy) in self.proxies.iter().enumerate() {
-            file.set(&format!("web.proxies[{index}]"), &proxy.to_string())?;
-        }
-        file.optional("web.certificate", self.certificate.as_deref())?;
-        file.optional("web.key", self.key.as_deref())
-    }
-}

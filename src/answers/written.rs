@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use serde::Serialize;
+use serde_yaml::Value;
 
 use super::{Answers, NodeAnswers, Vm, edit};
 
@@ -41,26 +42,20 @@ pub fn text(answers: &Answers) -> Result<String> {
     }
     storage.write(&mut file)?;
     hypervisor.write(&mut file)?;
-    packages.write(&mut file)?;
-    for (index, fix) in fix.iter().enumerate() {
-        file.set(&format!("fix[{index}]"), fix.name())?;
-    }
+    file.set("packages.mirror", packages.mirror.as_deref().unwrap_or("none"))?;
+    file.set("fix", fix)?;
     if !answers.is_single() {
         fencing.write(&mut file, nodes)?;
     }
     if let Some(witness) = witness {
         witness.write(&mut file)?;
     }
-    if !timing.is_default() {
-        file.keyword("timing", timing)?;
-    }
-    cib.write(&mut file)?;
+    file.set("timing", Some(timing).filter(|timing| !timing.is_default()))?;
+    file.set("cib", cib)?;
     for (index, bond) in bonds.iter().enumerate() {
         bond.write(&mut file, &format!("bonds[{index}]"))?;
     }
-    for (index, network) in networks.iter().enumerate() {
-        network.write(&mut file, &format!("networks[{index}]"))?;
-    }
+    file.set("networks", networks)?;
     for (index, vm) in vms.iter().enumerate() {
         vm.write(&mut file, &format!("vms[{index}]"), nodes)?;
     }
@@ -73,7 +68,7 @@ pub fn text(answers: &Answers) -> Result<String> {
     for (index, ups) in ups.iter().enumerate() {
         ups.write(&mut file, &format!("ups[{index}]"), nodes)?;
     }
-    web.iter().try_for_each(|web| web.write(&mut file))?;
+    file.set("web", web)?;
     let entries: Vec<_> = file.0.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     Ok(lines(&entries).into_iter().map(|line| line + "\n").collect())
 }
@@ -106,7 +101,14 @@ fn lines(entries: &[(&str, &str)]) -> Vec<String> {
 pub fn vm_keys(vm: &Vm, nodes: &[NodeAnswers; 2]) -> Result<Vec<(String, String)>> {
     let mut file = File::default();
     vm.write(&mut file, "", nodes)?;
-    Ok(file.0.into_iter().map(|(path, value)| (path.trim_start_matches('.').to_owned(), value)).collect())
+    Ok(file.into_keys())
+}
+
+/// The keys and values of a struct whose fields are named like keys of the answers file.
+pub fn keys(fields: impl Serialize) -> Result<Vec<(String, String)>> {
+    let mut file = File::default();
+    file.set("", fields)?;
+    Ok(file.into_keys())
 }
 
 /// An answers file under construction, as paths and values.
@@ -114,20 +116,31 @@ pub fn vm_keys(vm: &Vm, nodes: &[NodeAnswers; 2]) -> Result<Vec<(String, String)
 pub(crate) struct File(Vec<(String, String)>);
 
 impl File {
-    #[allow(clippy::unnecessary_wraps, reason = "like the methods beside it, with which it is chained")]
-    pub(crate) fn set(&mut self, path: &str, value: &str) -> Result<()> {
-        self.0.push((path.to_owned(), value.to_owned()));
+    /// Sets `path` to a value as serde represents it: a list item by item, a struct field by field, and `None` not at
+    /// all. A [`Secret`](super::Secret) serializes as a mask, so pass its revealed text.
+    pub(crate) fn set(&mut self, path: &str, value: impl Serialize) -> Result<()> {
+        match serde_yaml::to_value(value)? {
+            Value::Null => {}
+            Value::Bool(value) => self.0.push((path.to_owned(), value.to_string())),
+            Value::Number(value) => self.0.push((path.to_owned(), value.to_string())),
+            Value::String(value) => self.0.push((path.to_owned(), value)),
+            Value::Sequence(items) => {
+                for (index, item) in items.iter().enumerate() {
+                    self.set(&format!("{path}[{index}]"), item)?;
+                }
+            }
+            Value::Mapping(fields) => {
+                for (key, value) in &fields {
+                    self.set(&format!("{path}.{}", key.as_str().context("a key is not a word")?), value)?;
+                }
+            }
+            Value::Tagged(value) => bail!("`{path}` is {}, not a single word", value.tag),
+        }
         Ok(())
     }
 
-    pub(crate) fn optional(&mut self, path: &str, value: Option<&str>) -> Result<()> {
-        value.map_or(Ok(()), |value| self.set(path, value))
-    }
-
-    /// Sets an enum value, using its name in JSON.
-    pub(crate) fn keyword(&mut self, path: &str, value: impl Serialize) -> Result<()> {
-        let name = serde_json::to_value(value)?;
-        self.set(path, name.as_str().with_context(|| format!("`{path}` is {name}, not a single word"))?)
+    fn into_keys(self) -> Vec<(String, String)> {
+        self.0.into_iter().map(|(path, value)| (path.trim_start_matches('.').to_owned(), value)).collect()
     }
 }
 

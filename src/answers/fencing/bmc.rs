@@ -38,7 +38,7 @@ impl Bmc {
         file.set(&at("address"), &self.address)?;
         file.set(&at("user"), &self.user)?;
         file.set(&at("password"), self.password.reveal())?;
-        file.optional(&at("privilege"), self.privilege.as_deref())
+        file.set(&at("privilege"), &self.privilege)
     }
 }
 

@@ -109,15 +109,13 @@ impl Reader<'_> {
 
 impl Alerts {
     pub(crate) fn write(&self, file: &mut File) -> Result<()> {
-        file.optional("alerts.mail", self.mail.as_deref())?;
-        file.optional("alerts.from", self.from.as_deref())?;
-        if !self.format.is_default() {
-            file.keyword("alerts.format", self.format)?;
-        }
+        file.set("alerts.mail", &self.mail)?;
+        file.set("alerts.from", &self.from)?;
+        file.set("alerts.format", (!self.format.is_default()).then_some(self.format))?;
         for (key, url) in [("smtp", &self.smtp), ("webhook", &self.webhook), ("heartbeat", &self.heartbeat)] {
-            file.optional(&format!("alerts.{key}"), url.as_ref().map(Secret::reveal))?;
+            file.set(&format!("alerts.{key}"), url.as_ref().map(Secret::reveal))?;
         }
-        file.keyword("alerts.verify", self.verify)
+        file.set("alerts.verify", self.verify)
     }
 
     /// Each URL, with a description.

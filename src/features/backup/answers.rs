@@ -139,16 +139,14 @@ impl Backup {
     pub(crate) fn write(&self, file: &mut File) -> Result<()> {
         self.destination.write(file, "backup")?;
         self.copy.as_ref().map_or(Ok(()), |copy| copy.write(file, "backup.copy"))?;
-        if self.verify != TestSchedule::Monthly {
-            file.keyword("backup.verify", self.verify)?;
-        }
-        file.optional("backup.memory", (!self.memory_grows).then(|| written::size(self.memory_mib << 20)).as_deref())?;
-        file.optional("backup.files", self.files.then_some("true"))?;
-        file.keyword("backup.schedule", self.schedule)?;
-        file.set("backup.at", &self.time_of_day())?;
-        file.set("backup.freeze", &self.freeze.to_string())?;
+        file.set("backup.verify", (self.verify != TestSchedule::Monthly).then_some(self.verify))?;
+        file.set("backup.memory", (!self.memory_grows).then(|| written::size(self.memory_mib << 20)))?;
+        file.set("backup.files", self.files.then_some(true))?;
+        file.set("backup.schedule", self.schedule)?;
+        file.set("backup.at", self.time_of_day())?;
+        file.set("backup.freeze", self.freeze)?;
         let mut kept = Self::KEEP.into_iter().zip(self.keep);
-        kept.try_for_each(|(key, count)| file.set(&format!("backup.keep.{key}"), &count.to_string()))
+        kept.try_for_each(|(key, count)| file.set(&format!("backup.keep.{key}"), count))
     }
 
     /// Each secret, with a description.

@@ -105,13 +105,13 @@ impl Destination {
         let at = |key: &str| format!("{path}.{key}");
         file.set(&at("repository"), self.repository.text())?;
         file.set(&at("password"), self.password.reveal())?;
-        file.optional(&at("host_key"), self.host_key.as_deref())?;
+        file.set(&at("host_key"), &self.host_key)?;
         if let Some((access, secret)) = &self.s3_keys {
             file.set(&at("access_key"), access.reveal())?;
             file.set(&at("secret_key"), secret.reveal())?;
         }
-        file.optional(&at("login"), self.login.as_ref().map(Secret::reveal))?;
-        file.optional(&at("append_only"), self.append_only.then_some("true"))
+        file.set(&at("login"), self.login.as_ref().map(Secret::reveal))?;
+        file.set(&at("append_only"), self.append_only.then_some(true))
     }
 
     /// Each secret, with a description.

@@ -78,19 +78,19 @@ impl Ups {
 
     pub(crate) fn write(&self, file: &mut File, path: &str, nodes: &[NodeAnswers; 2]) -> Result<()> {
         let at = |key: &str| format!("{path}.{key}");
-        file.optional(&at("feeds"), self.feeds.map(|node| nodes[node].name.as_str()))?;
+        file.set(&at("feeds"), self.feeds.map(|node| nodes[node].name.as_str()))?;
         match &self.link {
             UpsLink::Server { address, user, password } => {
                 file.set(&at("server"), address)?;
-                file.optional(&at("user"), user.as_deref())?;
-                file.optional(&at("password"), password.as_ref().map(Secret::reveal))
+                file.set(&at("user"), user.as_deref())?;
+                file.set(&at("password"), password.as_ref().map(Secret::reveal))
             }
             UpsLink::Driver { name, port, cable, community, options } => {
                 file.set(&at("driver"), name)?;
                 file.set(&at("port"), port)?;
-                file.optional(&at("cable"), cable.map(|node| nodes[node].name.as_str()))?;
-                file.optional(&at("community"), community.as_ref().map(Secret::reveal))?;
-                options.iter().enumerate().try_for_each(|(n, option)| file.set(&at(&format!("options[{n}]")), option))
+                file.set(&at("cable"), cable.map(|node| nodes[node].name.as_str()))?;
+                file.set(&at("community"), community.as_ref().map(Secret::reveal))?;
+                file.set(&at("options"), options)
             }
         }
     }

@@ -37,8 +37,8 @@ impl Reader<'_> {
 
 impl Witness {
     pub(crate) fn write(&self, file: &mut File) -> Result<()> {
-        file.set("witness.ssh", &self.ssh.to_string())?;
-        file.optional("witness.host_key", self.host_key.as_deref())?;
+        file.set("witness.ssh", self.ssh.to_string())?;
+        file.set("witness.host_key", &self.host_key)?;
         file.set("witness.address", &self.address)
     }
 }
