@@ -8,9 +8,6 @@ use anyhow::{Context, Result, anyhow};
 use crate::encoding;
 
 /// Returns the path (relative to `dir`) and text of every file below `dir` whose name ends in `.extension`, sorted.
-///
-/// # Errors
-/// When a file can't be read or is not UTF-8.
 pub fn texts(dir: &Path, extension: &str) -> Result<Vec<(String, String)>> {
     let mut found = Vec::new();
     walk(dir, dir, extension, &mut found)?;

@@ -60,9 +60,6 @@ const MAX_TIME_OFF: Duration = Duration::from_secs(120);
 const SCRATCH: &str = "HAPAIR_SCRATCH";
 
 /// Runs the rehearsal and returns the exit code. A failed proof gives [`exit::STEP_FAILED`].
-///
-/// # Errors
-/// When the machines can't be created.
 pub fn run(args: &Options, global_options: GlobalOptions, scenario: &dyn Scenario) -> Result<u8> {
     if let Some(folder) = &args.save {
         saved::check_target(folder)?;
@@ -280,9 +277,6 @@ fn on_machines(
 }
 
 /// Waits until both machines answer over SSH.
-///
-/// # Errors
-/// When a machine doesn't answer within the engine's time limit.
 pub fn until_up(lab: &mut dyn Lab, pair: &Pair, cancel: &Cancel) -> Result<()> {
     for (machine, at) in Machine::BOTH.into_iter().zip(At::BOTH) {
         let node = pair.at(at);

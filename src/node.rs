@@ -467,9 +467,6 @@ impl Pair {
     }
 
     /// Runs reads on both nodes in parallel, one round trip each; the outputs are in the order of the reads.
-    ///
-    /// # Errors
-    /// The first node that could not be reached.
     pub fn read_both(&self, reads: [&[Cmd]; 2]) -> Result<[Vec<Output>; 2], (At, TransportError)> {
         if let Some(at) = self.absent().map(At::peer) {
             return absent::read_for_both(self.at(at), at, reads).map_err(|lost| (at, lost));

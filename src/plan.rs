@@ -95,9 +95,6 @@ impl PlannedAction {
 
 impl Plan {
     /// Renders all steps.
-    ///
-    /// # Errors
-    /// When a template or a step uses an undefined variable; the error names the step and the action.
     pub fn build(catalog: &Catalog, templates: &Templates, source: &VariableSource<'_>) -> Result<Self> {
         let [first, second] = At::BOTH.map(|at| source.at(at));
         let mut hash = Sha256::new();

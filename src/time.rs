@@ -22,9 +22,6 @@ pub fn parse_node_time(text: &str) -> Option<Timestamp> {
 
 /// Parses an upper time limit typed by the user, in the local time zone unless the text has an offset. The limit
 /// includes the whole day, minute or second that the text names.
-///
-/// # Errors
-/// A message that shows the accepted formats.
 pub fn parse_limit(text: &str) -> Result<Timestamp, String> {
     let local = || text.parse::<DateTime>()?.to_zoned(TimeZone::system());
     let span = match text.split_once([' ', 'T']) {

@@ -55,9 +55,6 @@ pub struct Options {
 }
 
 /// Prints the address, and serves until Ctrl-C.
-///
-/// # Errors
-/// Invalid answers (exit code 3), or a port that is in use (exit code 2).
 pub fn run(source: &Source, global_options: GlobalOptions, options: Options, cli: &clap::Command) -> Result<u8> {
     let door = AccessMode::Address { token: crate::random::hex::<24>()?, read_only: options.read_only };
     let app = Arc::new(App::new(source, global_options, door, cli)?);

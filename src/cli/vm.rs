@@ -305,9 +305,6 @@ impl Keys {
 impl VmCommand {
     /// For commands that edit a VM in the answers file: the VM's name, the edit, and the confirmation. `None` for all
     /// other commands.
-    ///
-    /// # Errors
-    /// Fails if `change` is given nothing to change.
     pub fn answers_edit(&self) -> Result<Option<(String, described::VmEdit, Option<String>)>, WrongUsage> {
         Ok(match self.clone() {
             Self::Add {
@@ -358,9 +355,6 @@ impl VmCommand {
 
     /// For commands that operate on a VM without editing its answers: the VM's name, the operation, and the
     /// confirmation. `None` for all other commands, including `list`, `show` and `console`.
-    ///
-    /// # Errors
-    /// A node, snapshot name or size that is not valid.
     pub fn operation(self, answers: &Answers) -> Result<Option<(String, VmOperation, Option<String>)>, WrongUsage> {
         let operation = match self {
             Self::List

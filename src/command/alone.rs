@@ -32,9 +32,6 @@ fn view_of(pair: &Pair, at: At) -> Option<ClusterView> {
 }
 
 /// Connects for daily work, leaving out an unresponsive node that the cluster knows to be off.
-///
-/// # Errors
-/// A [`Failure`] with exit code 5 if a node does not respond and its peer may not work alone.
 pub(crate) fn connect(setup: &Setup, may_write: bool) -> Result<Pair> {
     let Some(lost) = unresponsive_node(setup) else { return setup.connect(may_write) };
     let pair = setup.connect_without(lost, may_write)?;
@@ -63,9 +60,6 @@ pub(crate) fn connect(setup: &Setup, may_write: bool) -> Result<Pair> {
 }
 
 /// Connects for an install. An install can run without a node only to change the sections of [`changes_alone`], or to finish such a change.
-///
-/// # Errors
-/// A [`Failure`] with exit code 5 if the install needs a node that does not respond.
 pub(super) fn connect_to_install(setup: &Setup, may_write: bool) -> Result<Pair> {
     let (Some(lost), Some(config)) = (unresponsive_node(setup), &setup.config) else { return setup.connect(may_write) };
     let pair = connect(setup, may_write)?;

@@ -21,9 +21,6 @@ pub const DEFAULT_FILE: &str = "hapair.yaml";
 /// Locates the answers. In order of precedence: an option, the file that [`VARIABLE`] names, [`DEFAULT_FILE`] in the current
 /// folder, and this machine's stored configuration if it is a node. `told` is called with a notice when a file is used
 /// that no option named.
-///
-/// # Errors
-/// If none of these sources exists. The message mentions the wizard.
 pub fn find(
     given: Option<PathBuf>,
     hosts: &[String],

@@ -212,9 +212,6 @@ fn list(head: &str, changes: &[Change<'_>]) {
 }
 
 /// Lets the user edit the answers, and installs them. Returns the exit code.
-///
-/// # Errors
-/// Exit code 3 if the answers are invalid; otherwise as [`install::run`].
 pub fn edit(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     setup.text()?;
     let old = &setup.config()?.document;

@@ -19,9 +19,6 @@ const AUTHORIZED: &str = "/root/.ssh/authorized_keys";
 const SCRIPT: &str = include_str!("former_keys.sh");
 
 /// Removes a node's former keys from its peer and from the witness. An unreachable witness is skipped with a warning.
-///
-/// # Errors
-/// Exit code 5 if a node does not respond, 1 if a file can't be read or written.
 pub(super) fn revoke(setup: &Setup, at: At) -> Result<()> {
     let pair = setup.connect(true)?;
     let (own, peer, first) = (pair.at(at), pair.at(at.peer()), pair.at(At::First));

@@ -45,9 +45,6 @@ struct Host<'a> {
 
 /// Checks all guests that run on this node. With `awaited`, instead waits until that guest responds, provided that
 /// another VM starts after it.
-///
-/// # Errors
-/// If the table of checks is missing, a result can't be recorded, or a guest can't be powered off.
 pub fn run(awaited: Option<&str>) -> Result<()> {
     let text = fs::read(TABLE).with_context(|| format!("reading {TABLE}, which a node has if a VM has a `check`"))?;
     let table: Table =

@@ -297,9 +297,6 @@ fn save_node_records(session: &Session<'_>) -> Result<()> {
 
 /// Runs the preflight. Warnings and ignored findings are reported, and so end up in the journal. Errors refuse the run.
 /// `part` is true if only a part of the install runs.
-///
-/// # Errors
-/// A [`Failure`] with exit code 4 for a refusal, or 5 if a node can't be queried.
 fn check(
     session: &Session<'_>,
     part: bool,

@@ -39,10 +39,6 @@ pub enum NodeOperation {
 }
 
 /// Runs the operation, and returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for an unknown node, 4 if the operation is unsafe in the current state, 5 if a required node does not
-/// respond, 7 if the lock is held.
 pub fn run(setup: &Setup, name: &str, request: NodeOperation, options: &Options<'_>) -> Result<u8> {
     let at = node_named(&setup.answers, name)?;
     let (verb, needs) = match request {

@@ -14,10 +14,6 @@ use crate::run::setup::Setup;
 
 /// Grows the pools, and returns the exit code. `devices` contains one path for both nodes, or one path per node. Each
 /// entry of `erase` has the form `NODE=SERIAL`.
-///
-/// # Errors
-/// Exit code 2 for an invalid path or `erase` entry, 4 if the pair has no pool, 5 if a node does not respond, 7 if the
-/// lock is held.
 pub fn grow(setup: &Setup, devices: &[String], erase: &[String], options: &Options<'_>) -> Result<u8> {
     let answers = &setup.answers;
     let devices = devices.iter().map(|path| value::device(path).map_err(WrongUsage));

@@ -125,9 +125,6 @@ pub(crate) fn timeouts(answers: &Answers, status: &ClusterStatus) -> impl Iterat
 }
 
 /// Powers the nodes on, and waits until the VMs run. Returns the exit code.
-///
-/// # Errors
-/// Exit code 5 if a node does not come up, 7 if the lock is held.
 pub fn startup(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let names = setup.answers.names();
     refuse_single(setup)?;

@@ -49,9 +49,6 @@ struct Proposal {
 }
 
 /// Runs it, and returns the exit code.
-///
-/// # Errors
-/// An unknown name (2), a state in which it is not safe (4), a needed node that does not answer (5), a held lock (7).
 pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8> {
     run_on(setup, request, options, &Setup::connect_available)
 }

@@ -59,10 +59,6 @@ pub struct Replacement {
 }
 
 /// Runs the replacement, and returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for an unknown node, 3 for an invalid value, 4 if the replacement is unsafe in the current state, 5 if a
-/// node does not respond or its new host key is not confirmed, 7 if the lock is held.
 pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) -> Result<u8> {
     let at = node_named(&setup.answers, name)?;
     let verb = if new.part == Part::Machine { "replace" } else { "replace-disk" };

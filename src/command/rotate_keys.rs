@@ -17,9 +17,6 @@ use crate::run::failure::refused;
 use crate::run::setup::Setup;
 
 /// Rotates the keys, and returns the exit code.
-///
-/// # Errors
-/// Exit code 4 if the pair is degraded, 5 if a node does not respond, 7 if the lock is held.
 pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     rotate(setup, options, !options.dry_run)
 }

@@ -34,9 +34,6 @@ pub struct Missing {
 
 /// Returns the direct and indirect prerequisites of the step `id` that are not done on the nodes, in plan order.
 /// `memory` is what the state folder knows about them, in case a node has lost its own record.
-///
-/// # Errors
-/// A [`Failure`] with exit code 5 if a node can't be queried.
 pub fn missing(pair: &Pair, plan: &Plan, id: &str, memory: &JournalFacts) -> Result<Vec<Missing>, Failure> {
     let needed = needed(plan, id);
     let steps = plan.steps.iter().filter(|step| needed.contains(step.step.id.as_str()));

@@ -29,9 +29,6 @@ pub const CHECKS: &[&str] = &[HEALTH, LIVE_MIGRATION, MEMORY_SHORT];
 const NEEDS: RequiredNodes = RequiredNodes::Both("an update needs both nodes");
 
 /// Updates both nodes, and returns the exit code.
-///
-/// # Errors
-/// Exit code 4 if an update is unsafe in the current state, 5 if a node does not respond, 7 if the lock is held.
 pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let again = ["update", "--confirm", &setup.answers.cluster];
     Sequence::run(setup, "update", &again, options, |options| stages(setup, options))

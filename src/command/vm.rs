@@ -40,10 +40,6 @@ pub fn label() -> String {
 }
 
 /// Runs an operation on a VM, and returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for an unknown VM, 4 if the operation is impossible in the current state, 5 if a node does not respond,
-/// 7 if the lock is held.
 pub fn run(setup: &Setup, name: &str, request: &VmOperation, options: &Options<'_>) -> Result<u8> {
     let number = setup.answers.vms.iter().position(|vm| vm.name == name).ok_or_else(|| unknown(setup, name))?;
     let grown = match *request {

@@ -155,9 +155,6 @@ pub fn is_a_pair(answers: &Answers, facts: &[Facts; 2]) -> bool {
 
 /// Queries both nodes in parallel for the data that depends on the answers file, then tests the network between them.
 /// `packages` are the names of the packages that the install needs.
-///
-/// # Errors
-/// Returns the node that could not be reached.
 pub fn gather<'a>(
     pair: &Pair,
     answers: &'a Answers,
@@ -186,9 +183,6 @@ pub fn gather<'a>(
 }
 
 /// Tests the network between the nodes without calling [`gather`] first, which costs one extra round trip.
-///
-/// # Errors
-/// Returns the node that could not be reached.
 pub fn measure_network(
     pair: &Pair,
     answers: &Answers,

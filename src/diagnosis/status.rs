@@ -196,7 +196,6 @@ impl<'a> CheckContext<'a> {
 
 impl ClusterStatus {
     /// Queries both nodes in parallel, with one round trip each.
-    #[must_use]
     pub fn query(answers: &Answers, pair: &Pair) -> Self {
         Self::evaluate(answers, At::both(|at| NodeStatus::query(answers, pair, at)))
     }
@@ -204,7 +203,6 @@ impl ClusterStatus {
     /// Like [`ClusterStatus::query`], but does not query the scheduler or the hypervisor, which may hang on the very VM
     /// that is to be stopped. `extra` runs in the same round trip; its output is empty for a node that can't be
     /// reached.
-    #[must_use]
     pub fn quick_query(answers: &Answers, pair: &Pair, extra: Option<&Cmd>) -> (Self, [Output; 2]) {
         let mut reads = node::reads(answers);
         reads.extend(extra.map(|read| ("extra", read.clone())));
@@ -214,7 +212,6 @@ impl ClusterStatus {
     }
 
     /// Queries only Pacemaker, DRBD and hapair's state files, for a command that is in a hurry. The list of problems is not valid.
-    #[must_use]
     pub fn of_cluster_and_mirrors(answers: &Answers, pair: &Pair) -> Self {
         let mut reads = node::reads(answers);
         reads.retain(|(name, _)| ["drbd", "cluster", "cib"].contains(name));
@@ -243,7 +240,6 @@ impl ClusterStatus {
     }
 
     /// Derives the pair's state from what the nodes reported.
-    #[must_use]
     pub fn evaluate(answers: &Answers, nodes: [Result<NodeStatus, TransportError>; 2]) -> Self {
         let view = best_view(&nodes).map(|(_, view)| view.clone());
         let placed = vm::all(answers, view.as_ref(), &nodes);
@@ -328,7 +324,6 @@ impl ClusterStatus {
     }
 
     /// Whether both nodes are unreachable.
-    #[must_use]
     pub fn unreachable(&self) -> bool {
         self.nodes.iter().all(Result::is_err)
     }

@@ -25,7 +25,6 @@ pub struct Capabilities {
 impl Capabilities {
     /// The capabilities of a pair in its current state. In a rehearsal, SSH counts as fencing, because the machines can
     /// be reached by SSH as long as they run, and contain no data.
-    #[must_use]
     pub fn new(answers: &Answers, status: &ClusterStatus) -> Self {
         let method = &answers.fencing.method;
         let served = |node: &str| status.fencing.devices.iter().any(|device| method.usable(&device.nodes, node));
@@ -55,7 +54,6 @@ impl Capabilities {
 
     /// The best capabilities that a pair can have after it is repaired. Used for a pair that an interrupted drill left
     /// broken, so fencing that is currently down is ignored.
-    #[must_use]
     pub fn after_repair(answers: &Answers, status: &ClusterStatus) -> Self {
         let mut status = status.clone();
         status.fencing.enabled = Some(true);
@@ -65,7 +63,6 @@ impl Capabilities {
     }
 
     /// Why this pair can't run `part`; `None` if it can.
-    #[must_use]
     pub fn refuse(&self, part: Part) -> Option<String> {
         if part.needs_mirrors() && !self.mirrored {
             return Some("only for pairs where each VM has its own mirror (`layout: drbd-per-vm`)".to_owned());

@@ -38,7 +38,6 @@ const RANGES: &str = r#"exec awk '
     END { if (!unreadable) { say(); print "torn", torn + 0 } }'"#;
 
 /// The commands that remove the counter and everything it wrote. A pair whose VMs are stand-ins keeps the agent.
-#[must_use]
 pub fn remove(setup: &Setup, platform: &Platform) -> Vec<DrillCommand> {
     let stand_ins = setup.answers.hypervisor.kind == HypervisorKind::StandIn;
     let objects = [ID, "hapair-drill-with-fs", "hapair-drill-after-fs", "drbd-fence-by-handler-hapair-drill"];
@@ -56,14 +55,12 @@ pub fn remove(setup: &Setup, platform: &Platform) -> Vec<DrillCommand> {
 
 /// A read that succeeds if a killed drill left part of the counter behind: its resource in the CIB, its mirror, or its
 /// acknowledgements on this node.
-#[must_use]
 pub fn leftovers_query() -> Cmd {
     let script = "[ -e \"$2\" ] || [ -e \"$3\" ] || cibadmin -Q --xpath \"//primitive[@id='$1']\" >/dev/null 2>&1";
     Cmd::read_sh(script, [ID, ACKS, mirrored::RESOURCE_FILE])
 }
 
 /// Prints a node's acknowledgements as they come.
-#[must_use]
 pub fn follow() -> Cmd {
     Cmd::read(["perl", "-e", FOLLOW, ACKS]).timeout(Duration::from_secs(6 * 3600))
 }
@@ -71,14 +68,12 @@ pub fn follow() -> Cmd {
 /// Reads the counter's writes from disk, on the node that runs the counter; see [`super::ledger::OnDisk::parse`]. The
 /// timeout is long because the counter keeps writing, nodes that share a mount pass its lock back and forth, and after
 /// a long part a slow node has much to read. Without the result the whole measurement would be worthless.
-#[must_use]
 pub fn on_disk(setup: &Setup) -> Cmd {
     let script = format!("{} | {RANGES}", written(setup));
     Cmd::read_sh(&script, [] as [&str; 0]).timeout(Duration::from_secs(900))
 }
 
 /// Prints everything the counter wrote.
-#[must_use]
 pub fn text(setup: &Setup) -> Cmd {
     Cmd::read_sh(&written(setup), [] as [&str; 0]).timeout(Duration::from_secs(900))
 }

@@ -71,20 +71,17 @@ impl Ledger {
     }
 
     /// When the last write was acknowledged, and where.
-    #[must_use]
     pub fn last(&self) -> Option<(f64, At)> {
         let last = self.acks.last()?;
         Some((self.at(last), self.runs[last.run].node))
     }
 
     /// How many writes were acknowledged between two times.
-    #[must_use]
     pub fn count(&self, from: f64, to: f64) -> u64 {
         self.acks.iter().filter(|ack| (from..to).contains(&self.at(ack))).count() as u64
     }
 
     /// The nodes that acknowledged writes between two times, in order.
-    #[must_use]
     pub fn nodes(&self, from: f64, to: f64) -> Vec<At> {
         // Order by counter run, since one run ends before the next starts. Single writes don't show the order, because
         // the clocks of two nodes can be compared only to within the latency of a message.
@@ -101,7 +98,6 @@ impl Ledger {
     }
 
     /// Pauses of at least [`OUTAGE_SECONDS`] between two times, each from the last acknowledgement before it to the first one after it.
-    #[must_use]
     pub fn pauses(&self, from: f64, to: f64) -> Vec<Pause> {
         let mut times: Vec<f64> = self.acks.iter().map(|ack| self.at(ack)).collect();
         times.sort_by(f64::total_cmp);
@@ -119,7 +115,6 @@ impl Ledger {
     }
 
     /// Acknowledged writes that are not on disk; consecutive ones form one [`Loss`].
-    #[must_use]
     pub fn lost(&self, disk: &OnDisk) -> Vec<Loss> {
         let mut losses: Vec<(usize, Loss)> = Vec::new();
         for ack in self.acks.iter().filter(|ack| !disk.holds(&self.runs[ack.run].id, ack.number)) {
@@ -138,7 +133,6 @@ impl Ledger {
     }
 
     /// Describes the ranges of writes on disk, in file order. `name` returns the name of a node.
-    #[must_use]
     pub fn describe(&self, disk: &OnDisk, name: impl Fn(At) -> String) -> String {
         let whose = |id: &str| {
             self.runs
@@ -169,7 +163,6 @@ pub struct Loss {
 
 impl Loss {
     /// The number of lost writes.
-    #[must_use]
     pub fn count(&self) -> u64 {
         self.last - self.first + 1
     }

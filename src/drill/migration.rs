@@ -39,9 +39,6 @@ impl Migration {
     }
 
     /// Migrates the resource, and waits until it has arrived. The inner error is the engine's failure.
-    ///
-    /// # Errors
-    /// When the operation's file can't be rendered.
     pub fn run(&self, setup: &Setup, pair: &Pair, cancel: &Cancel) -> Result<Result<Ended, Box<Failure>>> {
         let nodes = setup.answers.names();
         let invocation = move_invocation(&self.id, nodes, self.to.peer(), self.to);

@@ -15,7 +15,6 @@ pub struct Mirror {
 
 impl Mirror {
     /// The mirror that all VMs share.
-    #[must_use]
     pub fn shared(answers: &Answers) -> Self {
         let storage = &answers.storage;
         Self { resource: storage.resource.clone(), port: storage.port, minor: crate::pair::drbd::MINOR }

@@ -181,9 +181,6 @@ impl Drill<'_> {
     }
 
     /// Stops the counter and removes everything that belongs to it.
-    ///
-    /// # Errors
-    /// A failure that names the command that could not be run.
     pub fn remove_guest(&self) -> Result<(), Stop> {
         for order in guest::remove(self.setup, self.platform) {
             self.run(&order)?;

@@ -125,7 +125,6 @@ impl ScenarioContext<'_> {
     }
 
     /// The stages of a part.
-    #[must_use]
     pub fn stages(&self, part: Part, bmcs: &[String]) -> Vec<Stage> {
         let at = self.serving;
         let pulled = |orders: Vec<DrillCommand>, plugs, until| Stage { orders, migrations: Vec::new(), plugs, until };
@@ -253,7 +252,6 @@ impl ScenarioContext<'_> {
     }
 
     /// Undoes whatever else a part may have left: on each node, then in the cluster.
-    #[must_use]
     pub fn undo_commands(&self) -> Vec<DrillCommand> {
         let remedy = |at| {
             let mirrors = self.mirrors.iter().map(|mirror| mirror.resource.as_str());
@@ -265,7 +263,6 @@ impl ScenarioContext<'_> {
 
     /// The commands that restore the links. They come before anything else, because they are quick and need no answer
     /// from the cluster, whereas other commands may wait for the cluster until the links are back.
-    #[must_use]
     pub fn links(&self) -> Vec<DrillCommand> {
         let unlink = |at| {
             DrillCommand::new(at, "tc: restore the links cut on this node", Cmd::write_sh(UNLINK, [self.name(at)]))
@@ -274,7 +271,6 @@ impl ScenarioContext<'_> {
     }
 
     /// A command on `at` that removes the ban constraints of a migration, for all VMs and the counter.
-    #[must_use]
     pub fn unban(&self, at: At) -> DrillCommand {
         let names = self.answers.vms.iter().map(|vm| vm.name.as_str());
         let ids = std::iter::once(guest::ID).chain(names);

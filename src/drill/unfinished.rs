@@ -23,7 +23,6 @@ pub struct UnfinishedDrill {
 
 impl UnfinishedDrill {
     /// A drill that starts now.
-    #[must_use]
     pub fn new() -> Self {
         Self { began: jiff::Timestamp::now(), outcomes: Vec::new(), running: None }
     }
@@ -35,9 +34,6 @@ impl UnfinishedDrill {
     }
 
     /// Loads the unfinished drill, if there is one.
-    ///
-    /// # Errors
-    /// When its file exists and can't be read.
     pub fn load(state: &Path) -> Result<Option<Self>> {
         state::load_json(state, FILE, "remove it to start the drill from the beginning")
     }

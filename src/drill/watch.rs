@@ -87,13 +87,11 @@ pub struct PairSnapshot {
 
 impl PairSnapshot {
     /// Whether writes are being acknowledged right now.
-    #[must_use]
     pub fn serves(&self) -> bool {
         self.acknowledged.is_some_and(|(at, _)| self.at - at < 2.0)
     }
 
     /// The current problems, one line each.
-    #[must_use]
     pub fn problems(&self) -> Vec<String> {
         match &self.status {
             None => vec!["not every node has answered yet".to_owned()],
@@ -102,19 +100,16 @@ impl PairSnapshot {
     }
 
     /// Whether there is a problem of this kind.
-    #[must_use]
     pub fn has(&self, kind: Kind) -> bool {
         self.status.iter().flat_map(|status| &status.problems).any(|problem| problem.kind == kind)
     }
 
     /// The cluster's own view, if there is one.
-    #[must_use]
     pub fn view(&self) -> Option<&ClusterView> {
         self.status.as_ref()?.view.as_ref()
     }
 
     /// The node that runs a resource; `None` unless exactly one does.
-    #[must_use]
     pub fn host(&self, answers: &Answers, id: &str) -> Option<At> {
         let resource = self.view()?.resources.iter().find(|resource| resource.id == id)?;
         let [name] = resource.nodes.as_slice() else { return None };
@@ -122,7 +117,6 @@ impl PairSnapshot {
     }
 
     /// Whether a node itself reports that it runs a resource, whatever its peer reports.
-    #[must_use]
     pub fn reports_running(&self, at: At, answers: &Answers, id: &str) -> bool {
         let node = self.status.as_ref().and_then(|status| status.nodes[at].as_ref().ok());
         let view = node.and_then(|node| node.cluster.as_ref().ok());
@@ -132,7 +126,6 @@ impl PairSnapshot {
 }
 
 impl<'a> Watch<'a> {
-    #[must_use]
     pub fn new(answers: &'a Answers, pair: &'a Pair) -> Self {
         Self { answers, pair, began: Instant::now(), stop: AtomicBool::new(false), seen: Mutex::default() }
     }
@@ -152,7 +145,6 @@ impl<'a> Watch<'a> {
 
     /// Seconds since the watcher was created, at the rate of the nodes' clocks, because the counter timestamps its
     /// writes with those clocks.
-    #[must_use]
     pub fn time(&self) -> f64 {
         self.began.elapsed().as_secs_f64() * self.answers.clock_rate()
     }
@@ -166,7 +158,6 @@ impl<'a> Watch<'a> {
     }
 
     /// A snapshot of the pair's current state.
-    #[must_use]
     pub fn now(&self) -> PairSnapshot {
         let at = self.time();
         let seen = self.seen();
@@ -184,7 +175,6 @@ impl<'a> Watch<'a> {
     }
 
     /// The acknowledgements so far.
-    #[must_use]
     pub fn ledger(&self) -> Ledger {
         self.seen().ledger.clone()
     }
@@ -202,13 +192,11 @@ impl<'a> Watch<'a> {
     }
 
     /// The kinds of problems seen since the last call of [`Self::forget`].
-    #[must_use]
     pub fn noticed(&self) -> BTreeSet<Kind> {
         self.seen().noticed.clone()
     }
 
     /// The state of everything at the time `from`, and all changes after it. Times in the result are in seconds since `zero`.
-    #[must_use]
     pub fn timeline(&self, from: f64, zero: f64) -> Vec<StateChange> {
         let seen = self.seen();
         let mut first: BTreeMap<&str, &StateChange> = BTreeMap::new();
@@ -324,7 +312,6 @@ fn lanes(answers: &Answers, status: &ClusterStatus) -> Vec<(String, String, bool
 }
 
 /// The state of DRBD on a node, in words, and whether it is as it should be.
-#[must_use]
 pub fn drbd_state(node: &NodeStatus) -> (String, bool) {
     if !node.vm_devices.is_empty() {
         let bad = node.vm_devices.iter().find(|(_, device)| !device.is_in_sync());
@@ -345,7 +332,6 @@ pub fn drbd_state(node: &NodeStatus) -> (String, bool) {
 }
 
 /// The state of the mount on a node, in words, and whether it is as it should be.
-#[must_use]
 pub fn mount_state(node: &NodeStatus) -> (String, bool) {
     match &node.mount {
         None => ("not mounted".to_owned(), false),

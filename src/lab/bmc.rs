@@ -77,9 +77,6 @@ impl Bmc {
     /// leaves the machine without power for the duration `dark`. The BMC replies before that time is over, because
     /// ipmitool retries after a second and would reset the machine twice. Each BMC needs its own `folder`, preferably
     /// in memory, because the password is stored there. This function chooses the user and the password.
-    ///
-    /// # Errors
-    /// When ipmi_sim is missing or can't be started, or the folder can't be written.
     pub fn start(folder: &Path, address: &str, port: u16, chassis: Arc<dyn Chassis>, dark: Duration) -> Result<Bmc> {
         let password = random::hex::<8>().context("generate a BMC's password")?;
         Self::start_with_password(folder, address, port, chassis, dark, &password)

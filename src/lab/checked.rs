@@ -8,9 +8,6 @@ use crate::exit;
 use crate::run::setup::Setup;
 
 /// Checks the fresh machines, over read-only connections.
-///
-/// # Errors
-/// When a check fails.
 pub fn fresh(setup: &Setup) -> Result<CheckReport> {
     let checked = check::check_pair(setup, &setup.connect(false)?)?;
     print(&format!("hapair check, on the fresh machines:\n{}", indented(&checked.text(setup))))?;

@@ -151,9 +151,6 @@ pub trait Lab: Send {
     fn set_link(&mut self, link: Link, up: bool) -> Result<()>;
 
     /// Cuts the network over which hapair logs in to a machine, or restores it. Neither end is notified, and the pair's links stay up.
-    ///
-    /// # Errors
-    /// When the network can't be changed, or this engine has no separate network for logins.
     fn set_login(&mut self, _machine: Machine, _up: bool) -> Result<()> {
         anyhow::bail!("the engine {} can't cut only the logins: use --engine uml", self.engine())
     }

@@ -60,7 +60,6 @@ pub struct RunResult {
 
 impl RunResult {
     /// How many actions changed something.
-    #[must_use]
     pub fn changed(&self) -> usize {
         let done = self.lines.iter().rev().find_map(|line| match line.event {
             Event::RunDone { changed, .. } => Some(changed),
@@ -70,7 +69,6 @@ impl RunResult {
     }
 
     /// The failure that the run reported.
-    #[must_use]
     pub fn failure(&self) -> Option<&Failure> {
         self.lines.iter().rev().find_map(|line| match &line.event {
             Event::Failed(failure) => Some(failure),
@@ -96,7 +94,6 @@ impl Program {
     }
 
     /// The command line as a user would type it.
-    #[must_use]
     pub fn command_line(&self, command: &str) -> String {
         self.global_options.command(command, &self.answers)
     }

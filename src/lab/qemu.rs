@@ -65,9 +65,6 @@ pub struct Qemu {
 }
 
 /// Builds what the machines need, unless it is in the cache, and creates their disks; the machines are still off.
-///
-/// # Errors
-/// When a program is missing, a download fails, or there isn't enough space.
 pub fn new(spec: &MachineSpec, options: &Options, say: &dyn Fn(&str)) -> Result<Qemu> {
     if let Some(text) = missing(options.qemu.as_deref()) {
         bail!(text);

@@ -14,9 +14,6 @@ const EDITION: &str = "1";
 /// Returns a folder that apt can use as `deb [trusted=yes] file:<folder> ./` (or over HTTP). The folder contains the
 /// `offered` packages and those of their dependencies that the root tree in `rootfs_tar` lacks, without recommended
 /// packages. If the folder is not cached yet, the packages are downloaded, so call this before entering a namespace.
-///
-/// # Errors
-/// When apt can't find or download a package, or the cache can't be written.
 pub fn folder(cache: &Path, rootfs_tar: &Path, offered: &[&str], say: &dyn Fn(&str)) -> Result<PathBuf> {
     let mut offered = offered.to_vec();
     offered.sort_unstable();

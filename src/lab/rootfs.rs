@@ -45,9 +45,6 @@ pub const MASK_CLUSTER_DAEMONS: Hook = Hook {
 
 /// Returns a tar file with a Debian root tree of this release with these packages (without recommended packages). If
 /// the file is not cached yet, building it needs the network, so call this before entering a namespace.
-///
-/// # Errors
-/// When mmdebstrap fails or the cache can't be written.
 pub fn tar(cache: &Path, release: &str, packages: &[&str], hooks: &[Hook], say: &dyn Fn(&str)) -> Result<PathBuf> {
     let mut include = packages.to_vec();
     include.sort_unstable();

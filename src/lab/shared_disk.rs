@@ -10,9 +10,6 @@ use crate::node::{At, Cmd};
 
 /// Runs the install, which must stop and report that `disks` are not prepared. Then prepares the disks as a user would,
 /// with `sbd create` (sbd(8)) on one node. The next install continues from there.
-///
-/// # Errors
-/// When the install doesn't stop there, or a disk can't be prepared.
 pub(super) fn prepare(stage: &ProofContext<'_>, disks: &[String]) -> Result<()> {
     let ran = stage.hapair.run(&["install"], stage.cancel)?;
     let Some(failure) = ran.failure().filter(|failure| {

@@ -86,9 +86,6 @@ pub struct Uml {
 }
 
 /// Builds or downloads what the machines need, unless it is in the cache. This needs the network: call it before [`enter_namespace`].
-///
-/// # Errors
-/// When a program is missing, when a download fails or when the cache can't be written.
 pub fn prepare(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<()> {
     if let Some(text) = missing() {
         bail!(text);
@@ -97,9 +94,6 @@ pub fn prepare(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<()> {
 }
 
 /// Creates the network and the disks; the machines are still off. Call it inside the namespace.
-///
-/// # Errors
-/// When it's called outside, or when the disks or the network can't be created.
 pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
     if !inside() {
         bail!(

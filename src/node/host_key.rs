@@ -141,9 +141,6 @@ fn copy_user_keys(target: &Target, route: &Route) -> Result<Vec<HostKey>, Transp
 }
 
 /// The keys that a host presents, the best one first. They prove nothing yet: any machine could answer at that address.
-///
-/// # Errors
-/// [`TransportError::Unreachable`] when no SSH server answers.
 pub fn scan(host: &str, port: u16, limit: Duration) -> Result<Vec<HostKey>, TransportError> {
     let secs = limit.as_secs().max(1).to_string();
     let port_text = port.to_string();
@@ -178,9 +175,6 @@ pub fn fingerprint(public: &str) -> Option<String> {
 }
 
 /// Adds a key to a list of known hosts.
-///
-/// # Errors
-/// [`TransportError::HostKey`] when the list cannot be written.
 pub fn accept(file: &Path, key: &HostKey) -> Result<(), TransportError> {
     let write = || {
         if let Some(dir) = file.parent() {
@@ -294,9 +288,6 @@ pub fn key_status(target: &Target) -> Result<KeyStatus, TransportError> {
 
 /// The keys that a target currently presents, best first, regardless of what is known. They can be passed to
 /// [`replace`].
-///
-/// # Errors
-/// As [`check_host_key`].
 pub fn presented(target: &Target) -> Result<Vec<HostKey>, TransportError> {
     let route = Route::to(target);
     if route.proxied {
@@ -307,9 +298,6 @@ pub fn presented(target: &Target) -> Result<Vec<HostKey>, TransportError> {
 
 /// Makes `key` the target's only key in the run's list. Returns the user's own known_hosts files that contain a
 /// different key; those files are not changed.
-///
-/// # Errors
-/// As [`accept`].
 pub fn replace(target: &Target, key: &HostKey) -> Result<Vec<PathBuf>, TransportError> {
     let route = Route::to(target);
     // Removal fails only if there is no list yet.

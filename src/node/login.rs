@@ -50,9 +50,6 @@ pub fn has_key(target: &Target) -> bool {
 }
 
 /// Creates a key in the usual place. It has no passphrase, because nobody could type one during an install.
-///
-/// # Errors
-/// When ssh-keygen fails.
 pub fn make_key() -> Result<PathBuf> {
     let home = std::env::var_os("HOME").map(PathBuf::from).context("can't create an SSH key: HOME is not set")?;
     let path = home.join(".ssh/id_ed25519");
@@ -65,9 +62,6 @@ pub fn make_key() -> Result<PathBuf> {
 }
 
 /// Copies the user's key with ssh-copy-id, which talks to the user directly. The host key must already be known.
-///
-/// # Errors
-/// When ssh-copy-id can't be run or fails; it prints the reason itself.
 pub fn copy_key(target: &Target) -> Result<()> {
     let mut command = Command::new("ssh-copy-id");
     if let Some(key) = target.key.clone().or_else(|| public_keys().into_iter().next()) {
@@ -82,9 +76,6 @@ pub fn copy_key(target: &Target) -> Result<()> {
 
 /// Logs in as the target's user, becomes root with su or sudo, and adds the key to root's authorized_keys. Nothing else
 /// is left on the machine.
-///
-/// # Errors
-/// If a password is refused, or sshd does not permit root logins.
 pub fn copy_key_to_root(target: &Target) -> Result<()> {
     let (Target { user, host, .. }, key) = (target, public_key(target)? + MARK);
     let mut command = Command::new("ssh");

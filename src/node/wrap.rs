@@ -41,9 +41,6 @@ pub struct Wrapped {
 
 impl Wrapped {
     /// Wraps a command; with `sudo`, all of it runs as root.
-    ///
-    /// # Errors
-    /// [`TransportError::Refused`] for a command that cannot run at all.
     pub fn new(cmd: &Cmd, sudo: bool) -> Result<Self, TransportError> {
         cmd.is_runnable()?;
         let nonce = random::hex::<16>().map_err(|error| TransportError::Refused(error.to_string()))?;

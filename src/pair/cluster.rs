@@ -229,9 +229,6 @@ pub struct BanView {
 
 impl ClusterView {
     /// Reads the output of [`CRM_MON`].
-    ///
-    /// # Errors
-    /// When the text is not that command's XML or shows no cluster, with a message for the user.
     pub fn parse(xml: &str) -> Result<Self, String> {
         let document = Document::parse(xml).map_err(|error| format!("crm_mon printed no XML: {error}"))?;
         let root = document.root_element();
@@ -467,7 +464,6 @@ fn how_to_clean(id: &str) -> String {
 }
 
 /// Whether Pacemaker interprets this value as true.
-#[must_use]
 pub fn is_true(value: &str) -> bool {
     ["true", "1", "yes", "y", "on"].iter().any(|word| value.eq_ignore_ascii_case(word))
 }

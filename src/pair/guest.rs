@@ -85,9 +85,6 @@ pub struct Guest {
 
 impl Guest {
     /// Parses the text of a configuration.
-    ///
-    /// # Errors
-    /// When the text is not a valid configuration, with a message for the user.
     pub fn read(language: Language, text: &str) -> Result<Self, String> {
         match language {
             Language::Xl => Ok(xl::read(text)),

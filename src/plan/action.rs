@@ -256,17 +256,11 @@ pub trait Act {
 
     /// The write commands that make the missing changes, in order. Called only after [`State::Drift`]. Empty for an
     /// action that only checks or waits.
-    ///
-    /// # Errors
-    /// When the commands can't be derived from the outputs in `seen`.
     fn writes(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
         Ok(Vec::new())
     }
 
     /// The write commands for a fresh pair about which nothing is known yet.
-    ///
-    /// # Errors
-    /// When the commands can't be determined without querying a node.
     fn by_hand(&self, at: At) -> Result<ByHand> {
         Ok(ByHand { orders: self.writes(at, &ProbeOutputs::NOTHING)?, ..ByHand::default() })
     }

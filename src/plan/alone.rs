@@ -83,7 +83,6 @@ fn without_peer(mut action: Action, absent: At) -> Option<Action> {
 
 /// The part of the install plan that applies the sections of [`changes_alone`]. This part neither reboots nor fences a node, and does not
 /// wait for a resync.
-#[must_use]
 pub fn day_to_day_part(whole: &Plan) -> Plan {
     let mut plan = whole.clone();
     for step in plan.steps.iter_mut().filter(|step| !runs_alone(&step.step.id)) {

@@ -152,9 +152,6 @@ impl Library {
     }
 
     /// Renders an operation for a pair with these nodes.
-    ///
-    /// # Errors
-    /// When the operation's file is invalid, or names a variable, script or node that does not exist.
     pub fn render(&self, invocation: &Invocation, templates: &Templates, nodes: [&str; 2]) -> Result<Rendered> {
         let definition = self.definition(&invocation.name)?;
         let variables = Variables::new(&Value::Object(invocation.variables.clone()))?;

@@ -216,9 +216,6 @@ fn resolve(id: &str, described: &BTreeMap<String, PlatformFile>) -> Result<Platf
 }
 
 /// Detects a node's platform from its os-release or an older release file.
-///
-/// # Errors
-/// A message that names the release found and the nearest supported platform, and explains how to add a platform.
 pub fn detect<'a>(os_release: &str, platforms: &'a [Platform]) -> Result<&'a Platform, String> {
     let os = release_value(os_release, "ID")
         .or_else(|| release_value(os_release, "DISTRIB_ID").map(|id| id.to_lowercase()))

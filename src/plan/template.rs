@@ -46,9 +46,6 @@ impl std::fmt::Debug for Templates {
 
 impl Templates {
     /// Loads the embedded templates, and those of `dir`, which replace embedded ones of the same name.
-    ///
-    /// # Errors
-    /// When a template can't be read or parsed; the error names it, with line and column.
     pub fn load(dir: Option<&Path>) -> Result<Self> {
         let mut sources: Vec<(String, String)> = Vec::new();
         collect(&EMBEDDED, &mut sources)?;
@@ -75,9 +72,6 @@ impl Templates {
     }
 
     /// Renders a template.
-    ///
-    /// # Errors
-    /// When there is no such template, or it uses an undefined variable.
     pub fn render(&self, name: &str, values: &Value) -> Result<String> {
         self.render_with(name, &Variables::new(values)?)
     }

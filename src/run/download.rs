@@ -25,9 +25,6 @@ const TRIES: usize = 5;
 
 /// Downloads the file to `path` unless it exists. The file appears at `path` only when it is complete and has the right
 /// checksum.
-///
-/// # Errors
-/// A [`Failure`](super::failure::Failure) with exit code 4 if the download or the checksum fails.
 pub fn fetch(download: &Download, path: &Path) -> Result<()> {
     if path.exists() {
         return Ok(());

@@ -92,9 +92,6 @@ impl Journal {
     }
 
     /// Reads a journal without opening it for writing. Returns no lines if there is no journal.
-    ///
-    /// # Errors
-    /// As [`Journal::open`].
     pub fn read(state: &Path, cluster: &str) -> Result<Vec<Line>> {
         Ok(load(&state.join(FILE), cluster)?.lines)
     }

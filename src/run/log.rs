@@ -59,9 +59,6 @@ impl Sink for Sinks {
 
 impl Log {
     /// Locks the state folder for a run of `command`. Events are not displayed until [`Log::show_on`] is called.
-    ///
-    /// # Errors
-    /// When another run holds the lock (exit code 7), or the journal can't be read.
     pub fn begin(setup: &Setup, command: &str) -> Result<Self> {
         state::make(&setup.state)?;
         let lock = Lock::take(&setup.state, command)?;
@@ -94,9 +91,6 @@ impl Log {
     }
 
     /// Locks the state folder again.
-    ///
-    /// # Errors
-    /// As [`Log::begin`].
     pub fn resume(&self, setup: &Setup) -> Result<()> {
         let new = Self::begin(setup, &self.command)?;
         let (mut own, mut new) = (self.sinks(), new.sinks());

@@ -42,9 +42,6 @@ impl Setup {
     }
 
     /// Checks that these files are CD images.
-    ///
-    /// # Errors
-    /// A [`Failure`](super::failure::Failure) with exit code 4 when a file is missing or is not a CD image.
     pub fn inspect_cds<'a>(&self, vm: &Vm, cds: impl IntoIterator<Item = &'a Origin>) -> Result<()> {
         let mut pair = None;
         let refuse = |(what, next): image::Problem| refused(None, format!("{}: {what}", vm.name), &next);
@@ -60,9 +57,6 @@ impl Setup {
 
     /// Checks that the images and CDs of a new VM can be copied. A missing disk image or an unreachable node is left to
     /// the preflight checks.
-    ///
-    /// # Errors
-    /// A [`Failure`](super::failure::Failure) with exit code 4 when an image can't be copied.
     pub fn inspect_images(&self, vm: &Vm) -> Result<()> {
         let mut pair = None;
         let refuse = |(what, next): image::Problem| refused(None, format!("{}: {what}", vm.name), &next);
@@ -86,10 +80,6 @@ impl Setup {
 
     /// Reads the image of each disk that has no size in the answers, and fills in the size. Returns the sizes that were
     /// added. Skips images that have not been downloaded.
-    ///
-    /// # Errors
-    /// A [`Failure`](super::failure::Failure) with exit code 4 when an image is unusable, or does not state the size of
-    /// its disk.
     pub fn measure(&mut self) -> Result<Vec<Measured>> {
         let mut measured = Vec::new();
         let mut pair = None;
@@ -128,9 +118,6 @@ impl Setup {
 }
 
 /// Downloads the images of those disks that come from a URL.
-///
-/// # Errors
-/// As [`download::fetch`].
 pub fn download_images<'a>(disks: impl IntoIterator<Item = &'a Disk>) -> Result<()> {
     for origin in disks.into_iter().filter_map(|disk| disk.image.origin()) {
         if let Some(download) = &origin.download {

@@ -20,7 +20,6 @@ pub enum Verdict {
 
 impl Verdict {
     /// The verdict in one word.
-    #[must_use]
     pub fn word(&self) -> &'static str {
         match self {
             Verdict::Passed => "passed",
@@ -62,7 +61,6 @@ pub struct Pause {
 
 impl Pause {
     /// The duration of the pause.
-    #[must_use]
     pub fn seconds(&self) -> f64 {
         self.to - self.from
     }
@@ -85,7 +83,6 @@ pub struct Failover {
 
 impl Failover {
     /// All stages in one line.
-    #[must_use]
     pub fn describe(&self) -> String {
         let stages = [
             ("declared lost", Some(self.lost)),
@@ -146,7 +143,6 @@ pub struct Outcome {
 
 impl Outcome {
     /// A part that was not run.
-    #[must_use]
     pub fn skipped(part: Part, why: &str) -> Self {
         Self {
             part,
@@ -190,7 +186,6 @@ impl Outcome {
     }
 
     /// Whether the part was run and passed.
-    #[must_use]
     pub fn passed(&self) -> bool {
         self.verdict == Verdict::Passed
     }

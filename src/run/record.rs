@@ -98,9 +98,6 @@ pub enum Single {
 impl NodeRecord {
     /// Refuses answers that don't fit the node: a rehearsal's relaxed settings on a real server, an assumed design that
     /// differs from the installed design, or single-node settings on a pair.
-    ///
-    /// # Errors
-    /// A [`Failure`] with exit code 4.
     pub fn refuse_unfit_answers(&self, answers: &Answers, at: At) -> Result<(), Failure> {
         if answers.is_rehearsal() && !self.lab {
             let what =
@@ -207,9 +204,6 @@ pub fn evaluate(
 }
 
 /// Makes sure that each node belongs to this pair or to none.
-///
-/// # Errors
-/// A [`Failure`] with exit code 4 when a node belongs to another pair.
 pub fn check_membership(answers: &Answers, records: &[NodeRecord; 2], own: Option<&str>) -> Result<Verdict, Failure> {
     let names = answers.names();
     for (name, record) in names.iter().zip(records) {

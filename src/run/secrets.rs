@@ -49,9 +49,6 @@ impl Setup {
 impl Secrets {
     /// The secrets of the state folder, if it has any. A secret that an earlier release printed is replaced by its
     /// placeholder, so that a comparison with the nodes shows that the secret has to change.
-    ///
-    /// # Errors
-    /// When the file exists and can't be read.
     pub fn existing(state: &Path) -> Result<Option<Self>> {
         let kept: Option<Self> = state::load_json(
             state,
@@ -63,9 +60,6 @@ impl Secrets {
 
     /// The secrets of the state folder. If the folder has none, imports the secrets that the nodes use, and generates
     /// any that neither node has. The second value lists what was imported, and from where.
-    ///
-    /// # Errors
-    /// When the file can't be read or written, or a node can't be queried.
     pub fn of_pair(state: &Path, pair: &Pair, platform: &Platform) -> Result<(Self, Vec<String>)> {
         if let Some(secrets) = Self::existing(state)? {
             if !secrets.is_public().contains(&true) {

@@ -172,9 +172,6 @@ impl Setup {
     }
 
     /// Uses answers that have been read already.
-    ///
-    /// # Errors
-    /// When a step or a template is invalid.
     pub fn new(mut answers: Answers, global_options: GlobalOptions) -> Result<Self> {
         if let Some(machines) = global_options.lab {
             answers.rehearse_on(machines);
@@ -210,9 +207,6 @@ impl Setup {
     }
 
     /// Fails while the second node has not joined. `why` explains why the command needs both nodes.
-    ///
-    /// # Errors
-    /// A [`Failure`](crate::run::failure::Failure) with exit code 4.
     pub fn require_pair(&self, why: &str) -> Result<()> {
         let what = format!("{why}, and {} has not joined yet", self.answers.names()[1]);
         anyhow::ensure!(!self.answers.is_single(), refused(None, what, "`hapair status` says how it joins"));
@@ -262,9 +256,6 @@ impl Setup {
 
     /// Skips the fencing proof. The option takes the cluster's name as confirmation, and
     /// [`crate::command::consent::without_proof`] asks again.
-    ///
-    /// # Errors
-    /// [`WrongUsage`] when the name is that of another cluster.
     pub fn skip_fencing_proof(&mut self, cluster: &str) -> Result<(), WrongUsage> {
         if cluster != self.answers.cluster {
             return Err(WrongUsage(format!(
@@ -279,19 +270,12 @@ impl Setup {
     }
 
     /// Surveys both nodes in parallel, with one round trip to each.
-    ///
-    /// # Errors
-    /// A [`Failure`](crate::run::failure::Failure) if a node can't be reached (exit code 5) or its release is not
-    /// supported (4).
     pub fn survey(&self, pair: &Pair, depth: Depth) -> Result<Survey> {
         let (facts, records) = self.read(pair, depth)?;
         self.survey_from_facts(facts, records)
     }
 
     /// Reads the facts of both nodes and the records that hapair keeps there, in parallel and with one round trip to each.
-    ///
-    /// # Errors
-    /// A [`Failure`](crate::run::failure::Failure) with exit code 5 when a node can't be reached.
     pub fn read(&self, pair: &Pair, depth: Depth) -> Result<([Facts; 2], [NodeRecord; 2])> {
         let mut reads = facts::reads_at_depth(depth);
         reads.push(record::read(&self.answers.storage.resource));
@@ -308,9 +292,6 @@ impl Setup {
     }
 
     /// Builds the survey for these answers from facts that have already been read.
-    ///
-    /// # Errors
-    /// A [`Failure`](crate::run::failure::Failure) when a release is not supported (4).
     pub fn survey_from_facts(&self, facts: [Facts; 2], records: [NodeRecord; 2]) -> Result<Survey> {
         let platform = self.platform(&facts)?;
         let mut found =
@@ -393,9 +374,6 @@ impl Setup {
 
     /// A substitute for the survey that does not query the nodes. Uses the platform in the answers, or `debian-12` for
     /// `auto`.
-    ///
-    /// # Errors
-    /// When there is no such platform.
     pub fn offline(&self) -> Result<(Platform, StableFacts)> {
         let id = if self.answers.platform == "auto" { "debian-12" } else { &self.answers.platform };
         let platform = Platform::named(id, &self.platforms).map_err(anyhow::Error::msg)?;
@@ -403,19 +381,12 @@ impl Setup {
     }
 
     /// The plan for a platform and what was found.
-    ///
-    /// # Errors
-    /// A [`Failure`](crate::run::failure::Failure) with exit code 4 when the platform does not support an answer. Another error when a
-    /// step or template uses a variable that does not exist.
     pub fn plan(&self, platform: &Platform, found: &StableFacts, secrets: &Secrets) -> Result<Plan> {
         self.plan_of(&self.answers, platform, found, secrets)
     }
 
     /// Like [`Setup::plan`], for a script that is run by hand. Each password is replaced by the name that the script
     /// uses for it.
-    ///
-    /// # Errors
-    /// As [`Setup::plan`].
     pub fn plan_by_hand(&self, platform: &Platform, found: &StableFacts) -> Result<Plan> {
         self.require_pair("a script is made only for two nodes")?;
         let mut answers = self.answers.clone();
@@ -427,9 +398,6 @@ impl Setup {
     }
 
     /// Like [`Setup::plan`], for display. All secrets are replaced by placeholders.
-    ///
-    /// # Errors
-    /// As [`Setup::plan`].
     pub fn shown_plan(&self, platform: &Platform, found: &StableFacts) -> Result<Plan> {
         let mut answers = self.answers.clone();
         answers.fencing.method = answers.fencing.method.masked();

@@ -13,9 +13,6 @@ use serde::de::DeserializeOwned;
 use crate::run::atomic;
 
 /// The path of a cluster's state folder, which is not created here.
-///
-/// # Errors
-/// When none of `--state-dir`, `XDG_STATE_HOME` and `HOME` is set.
 pub fn folder(state_dir: Option<&Path>, cluster: &str) -> Result<PathBuf> {
     let base = match state_dir {
         Some(dir) => dir.to_owned(),

@@ -226,9 +226,6 @@ impl<'a> Wizard<'a> {
     }
 
     /// Checks both machines against the whole plan while showing a busy indicator.
-    ///
-    /// # Errors
-    /// As [`review::Review::new`].
     pub fn review(&mut self, setup: &Setup, facts: &[Facts; 2]) -> Result<review::Review> {
         self.wait("checking both machines against the whole plan", |machines| machines.review(setup, facts.clone()))?
     }
@@ -250,9 +247,6 @@ impl<'a> Wizard<'a> {
     }
 
     /// Asks a question and adds the answer to the draft, or goes back.
-    ///
-    /// # Errors
-    /// As [`Wizard::ask`].
     pub fn ask_question(&mut self, question: &Question) -> Result<()> {
         let draft = &self.draft;
         match self.asker.ask(question, &|values| draft.evaluate(values))? {

@@ -28,7 +28,6 @@ pub struct Shell {
 
 impl Shell {
     /// Starts with the program that writes files, which the functions use.
-    #[must_use]
     pub fn new() -> Self {
         Self { programs: vec![("file".to_owned(), WRITE.to_owned())] }
     }

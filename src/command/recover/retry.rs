@@ -12,9 +12,6 @@ use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
 /// Clears the failures, and returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for an unknown resource, 4 if the cluster does not respond, 7 if the lock is held.
 pub fn run(setup: &Setup, resource: &str, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::begin(setup, &format!("recover retry {resource}"), options)?;
     let session = runner.live(&Setup::connect_available, RequiredNodes::Either)?;

@@ -50,10 +50,6 @@ struct Upgrade<'a> {
 }
 
 /// Upgrades the pair, and returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for a release that can't be upgraded to, 4 if the upgrade is unsafe in the current state, 5 if a node
-/// does not respond, 7 if the lock is held.
 pub fn run(mut setup: Setup, id: &str, options: &Options<'_>) -> Result<u8> {
     if setup.answers.hypervisor.kind == HypervisorKind::Xen {
         // Xen guests are restarted rather than live-migrated. The user is asked to confirm those restarts.

@@ -35,9 +35,6 @@ pub struct Request {
 }
 
 /// Clones a VM, and returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for an unknown VM or a name that is in use, 4 if the pair can't clone in its current state.
 pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8> {
     let (answers, Request { name, new, snapshot, bridge }) = (&setup.answers, request);
     let original = answers.vm(name).ok_or_else(|| unknown(setup, name))?;

@@ -29,9 +29,6 @@ pub(super) fn not_running(name: &str, state: &str) -> anyhow::Error {
 }
 
 /// Connects the terminal to the guest's console, and follows the guest to the other node. Returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for an unknown VM, 4 if the VM is not running, 5 if a node can't be reached.
 pub fn run(setup: &Setup, name: &str) -> Result<u8> {
     let answers = &setup.answers;
     if !answers.vms.iter().any(|vm| vm.name == name) {

@@ -54,10 +54,6 @@ struct Request<'a> {
 }
 
 /// Applies an edit, and returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for a name that is already in use or unknown, 3 if the answers would be invalid, 4 if the pair refuses
-/// the change.
 pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> Result<u8> {
     let text = setup.text()?.to_owned();
     let vms = &setup.answers.vms;

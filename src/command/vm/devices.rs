@@ -49,10 +49,6 @@ struct Request<'a> {
 }
 
 /// Applies an edit, and returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for an unknown VM or device, 3 if the answers would be invalid, 4 if the pair or the guest refuses the
-/// change.
 pub fn run(setup: &Setup, name: &str, edit: &DeviceEdit, options: &Options<'_>) -> Result<u8> {
     let answers = &setup.answers;
     let index = answers.vms.iter().position(|vm| vm.name == name).ok_or_else(|| unknown(setup, name))?;

@@ -102,9 +102,6 @@ fn listen(port: Option<u16>) -> Result<TcpListener, WrongUsage> {
 }
 
 /// Returns the node that runs the guest, and the address of the guest's screen on that node.
-///
-/// # Errors
-/// Exit code 4 if the VM is not running or has no screen, 5 if a node can't be reached.
 pub fn locate(setup: &Setup, name: &str) -> Result<(At, String)> {
     let (answers, pair) = (&setup.answers, setup.connect_available_read_only()?);
     let listing = list::query(answers, &pair)?;

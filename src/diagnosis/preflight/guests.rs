@@ -114,9 +114,6 @@ fn images(pair: &Pair, answers: &Answers, mounted: bool) -> Result<Images, (At, 
 }
 
 /// Reads the VMs' own configurations, if there are any, and queries both nodes for what the VMs need.
-///
-/// # Errors
-/// Returns the node that could not be reached.
 pub fn query(pair: &Pair, answers: &Answers, facts: &[Facts; 2]) -> Result<Guests, (At, TransportError)> {
     let kvm = answers.hypervisor.kind == HypervisorKind::Kvm;
     let (language, suffix) = if kvm { (Language::Libvirt, "xml") } else { (Language::Xl, "cfg") };
@@ -157,9 +154,6 @@ pub fn query(pair: &Pair, answers: &Answers, facts: &[Facts; 2]) -> Result<Guest
 }
 
 /// Lists the VMs of a running pair that were defined without the migration address that new VMs get.
-///
-/// # Errors
-/// Fails if the first node can't be reached.
 pub fn without_migration_address(pair: &Pair, answers: &Answers) -> Result<Vec<String>, (At, TransportError)> {
     if answers.hypervisor.kind != HypervisorKind::Kvm || answers.vms.is_empty() {
         return Ok(Vec::new());

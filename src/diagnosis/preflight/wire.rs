@@ -261,9 +261,6 @@ fn full_size(facts: &[Facts; 2], from: At, here: Ipv4Addr, there: Ipv4Addr) -> u
 
 /// Tests the network in both directions, one after the other, provided that the nodes are two machines that have the
 /// cluster's addresses. This takes two round trips if every test passes.
-///
-/// # Errors
-/// Returns the node that could not be reached.
 pub fn measure(
     pair: &Pair,
     answers: &Answers,

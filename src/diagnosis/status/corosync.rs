@@ -25,20 +25,17 @@ impl Link {
     }
 
     /// Whether the peer can be reached over this link.
-    #[must_use]
     pub fn is_up(&self) -> bool {
         self.state == "connected"
     }
 }
 
 /// The command whose output [`links`] parses: `corosync-cfgtool -s` (see its man page).
-#[must_use]
 pub fn read() -> Cmd {
     Cmd::read(["corosync-cfgtool", "-s"])
 }
 
 /// Parses the output of `corosync-cfgtool -s` of Corosync 3 with knet.
-#[must_use]
 pub fn links(text: &str) -> Vec<Link> {
     let mut links: Vec<Link> = Vec::new();
     for line in text.lines().map(str::trim) {

@@ -15,7 +15,6 @@ pub struct Memory {
 
 /// The command whose output [`parse`] reads. Under Xen only the hypervisor knows the total: dom0 sees just its own
 /// share.
-#[must_use]
 pub fn read() -> Cmd {
     Cmd::read_sh(
         "if [ -r /proc/xen/capabilities ]; then xl info 2>/dev/null; else cat /proc/meminfo; fi",
@@ -24,7 +23,6 @@ pub fn read() -> Cmd {
 }
 
 /// Parses `xl info` (total_memory and free_memory, in MiB) or `/proc/meminfo` (MemTotal and MemAvailable, in KiB).
-#[must_use]
 pub fn parse(text: &str) -> Option<Memory> {
     let value = |key: &str| {
         text.lines().find_map(|line| {

@@ -57,9 +57,6 @@ fn vm() -> Vm {
 
 impl Counter {
     /// Plans the counter for a pair that was surveyed.
-    ///
-    /// # Errors
-    /// When the state folder's keys can't be read, or a template can't be rendered.
     pub fn new(setup: &Setup, survey: &Survey) -> Result<Self> {
         let secrets = setup.keys()?.map_or_else(Secrets::random, Ok)?;
         let (platform, found) = (&survey.platform, &survey.found);

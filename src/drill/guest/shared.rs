@@ -24,9 +24,6 @@ fn agent(platform: &Platform) -> String {
 }
 
 /// The commands that start the counter where the VMs share a mount. Elsewhere [`super::mirrored::Counter`] starts it.
-///
-/// # Errors
-/// When a template can't be rendered.
 pub fn start(setup: &Setup, platform: &Platform) -> Result<Vec<DrillCommand>> {
     let agent = agent(platform);
     let text = setup.templates.render("stand-in/StandIn.tera", &json!({"version": env!("CARGO_PKG_VERSION")}))?;

@@ -18,9 +18,6 @@ const HANDLER: f64 = 30.0;
 impl Drill<'_> {
     /// Waits until the pair is healthy and, if `serving` is set, the service runs. Both must be observed after `since`.
     /// Clears entries that only record a past failure.
-    ///
-    /// # Errors
-    /// When the pair does not become healthy in time, or on Ctrl-C.
     pub(super) fn healthy(&self, part: Part, since: f64, serving: bool) -> Result<PairSnapshot, Stop> {
         let mut cleaned = f64::NEG_INFINITY;
         let mut left: Option<f64> = None;

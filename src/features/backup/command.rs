@@ -106,10 +106,6 @@ pub fn list(setup: &Setup, vm: Option<&str>, which: RepositoryChoice, format: Fo
 }
 
 /// Backs up the named VMs, or all VMs if `names` is empty. Returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for an unknown VM, 4 if a VM can't be backed up at the moment, 5 if no node responds, 7 if the lock is
-/// held.
 pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8> {
     configured(setup)?;
     let answers = &setup.answers;

@@ -19,10 +19,6 @@ use crate::run::setup::Setup;
 const SEE_STATUS: &str = "`hapair status` says what to do";
 
 /// Repairs the copies, and returns the exit code.
-///
-/// # Errors
-/// Exit code 2 for an unknown name, 4 if the repair is unsafe in the current state, 5 if a node does not respond, 7 if
-/// the lock is held.
 pub fn run(setup: &Setup, vm: Option<&str>, keep: &str, options: &Options<'_>) -> Result<u8> {
     let answers = &setup.answers;
     check_vm(answers, vm)?;

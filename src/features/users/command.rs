@@ -80,9 +80,6 @@ fn name(text: &str) -> Result<String, String> {
 }
 
 /// Runs a subcommand, and returns the exit code.
-///
-/// # Errors
-/// A name that is unknown or in use (2), no node that answers (5).
 pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) -> Result<u8> {
     let pair = setup.connect_available(!dry_run)?;
     let (mut users, nodes) = read(&pair)?;

@@ -54,9 +54,6 @@ impl Drop for Lan {
 }
 
 /// The address where ipmi_sim itself listens: a loopback address that only this BMC uses, so that no free port has to be found for it.
-///
-/// # Errors
-/// When `address` isn't an IPv4 address.
 pub(super) fn backend_address(address: &str) -> Result<String> {
     let outer: Ipv4Addr = address.parse().with_context(|| format!("{address} as a BMC's address"))?;
     let [_, second, third, fourth] = outer.octets();

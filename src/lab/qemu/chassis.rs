@@ -58,9 +58,6 @@ impl Chassis {
     }
 
     /// Plugs a cable in or pulls it out; if the machine is off, this takes effect at its next start.
-    ///
-    /// # Errors
-    /// When the machine has power and QEMU refuses.
     pub(super) fn set_link(&self, link: Link, up: bool) -> Result<()> {
         let mut state = self.state();
         state.links[position(link)] = up;

@@ -19,9 +19,6 @@ pub(super) struct Monitor {
 
 impl Monitor {
     /// Connects and leaves negotiation mode, in which QEMU accepts no commands.
-    ///
-    /// # Errors
-    /// When nothing listens there (yet), or it isn't QEMU.
     pub(super) fn connect(socket: &Path) -> Result<Monitor> {
         let stream = UnixStream::connect(socket).with_context(|| format!("connect to QEMU at {}", socket.display()))?;
         stream.set_read_timeout(Some(REPLY_TIMEOUT)).context("set a time limit for QEMU's answers")?;
@@ -35,9 +32,6 @@ impl Monitor {
     }
 
     /// Connects or disconnects the cable of a network interface. The machine sees the carrier change.
-    ///
-    /// # Errors
-    /// When QEMU refuses or is gone.
     pub(super) fn set_link(&mut self, card: &str, up: bool) -> Result<()> {
         self.execute("set_link", &json!({ "name": card, "up": up })).map(drop)
     }

@@ -22,9 +22,6 @@ pub(super) enum ProbeResult {
 }
 
 /// Starts the emulator with the boot sector.
-///
-/// # Errors
-/// When the machine didn't start, or the boot sector didn't finish; includes what QEMU printed.
 pub(super) fn run_probe(qemu: &Path, acceleration: &str, processor: &str) -> Result<ProbeResult> {
     let disk = tempfile::Builder::new().prefix("hapair-probe").tempfile().context("create the probe's disk")?;
     std::fs::write(&disk, SECTOR).context("write the probe's disk")?;

@@ -49,9 +49,6 @@ pub fn enter_command() -> Option<String> {
 /// This outer process keeps running. Whatever ends it, even a kill, also ends everything inside. The inner hapair gets
 /// Ctrl-C from the terminal, and SIGTERM is forwarded to it, so that it can stop cleanly; the second signal of either
 /// kind ends everything at once.
-///
-/// # Errors
-/// When the host doesn't allow such a namespace, with what to do about it.
 pub fn enter_namespace(arguments: &[OsString], variables: &[(&str, &OsStr)]) -> Result<i32> {
     let myself = program_file()?;
     let root = rustix::process::geteuid().is_root();

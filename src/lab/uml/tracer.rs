@@ -9,9 +9,6 @@ use crate::lab::command;
 
 /// Compiles the library that is preloaded into User-Mode Linux (`LD_PRELOAD`) in `folder`, and returns its path.
 /// `tracer.c` explains what it does.
-///
-/// # Errors
-/// When there is no C compiler here, or it fails.
 pub fn library(folder: &Path) -> Result<PathBuf> {
     let (source, library) = (folder.join("tracer.c"), folder.join("tracer.so"));
     fs::write(&source, include_str!("tracer.c")).with_context(|| format!("write {}", source.display()))?;

@@ -23,7 +23,6 @@ pub struct OperationView {
 
 impl OperationView {
     /// `ok since 2026-11-22 17:52:30 CET, every 60 s`.
-    #[must_use]
     pub fn describe(&self) -> String {
         let every = match self.interval_ms / 1000 {
             0 => String::new(),

@@ -19,9 +19,6 @@ impl Forecast {
     }
 
     /// Parses the output of [`Forecast::read`].
-    ///
-    /// # Errors
-    /// A message that explains why the simulation produced no result.
     pub fn parse(output: &Output) -> Result<Self, String> {
         let text = output.text();
         let Some((_, revised)) = text.split_once("Revised Cluster Status:") else {

@@ -20,9 +20,6 @@ const PROPERTIES: [&str; 6] = [
 /// they may run, the levels, and the cluster's fencing properties. `xml` is the CIB's `<configuration>`, which contains
 /// passwords. `salt` is the install id, which only root can read, so the passwords can't be guessed from the hash
 /// alone.
-///
-/// # Errors
-/// When `xml` is not XML, with a message for the user.
 pub fn hash(xml: &str, salt: &str) -> Result<String, String> {
     hash_without(xml, salt, &|_, _| false)
 }
@@ -119,9 +116,6 @@ impl Configuration {
     }
 
     /// The text that is stored in a record.
-    ///
-    /// # Errors
-    /// A message for the user that names the unknown parts.
     pub fn text(&self) -> Result<String, String> {
         let why = self.unknown_reasons();
         if !why.is_empty() {

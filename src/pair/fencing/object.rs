@@ -68,9 +68,6 @@ pub fn is_ours(id: &str, nodes: [&str; 2]) -> bool {
 }
 
 /// All fencing devices and levels of a CIB, the levels first. `xml` is the CIB's `<configuration>`.
-///
-/// # Errors
-/// When `xml` is not XML, with a message for the user.
 pub fn objects(xml: &str) -> Result<Vec<FencingObject>, String> {
     let document = Document::parse(xml).map_err(|error| format!("cibadmin printed no XML: {error}"))?;
     let all: Vec<Node<'_, '_>> = document.root_element().descendants().filter(Node::is_element).collect();

@@ -124,9 +124,6 @@ pub fn query() -> Cmd {
 }
 
 /// Parses the output of [`query`].
-///
-/// # Errors
-/// When the output is incomplete, with a message for the user.
 pub fn parse(output: &Output) -> Result<Sbd, String> {
     let text = output.text();
     if !output.ok() || text.lines().next_back() != Some("end") {

@@ -142,9 +142,6 @@ pub fn declared_format(text: &str, path: &str) -> Option<DiskFormat> {
 }
 
 /// Rewrites a configuration for the pair.
-///
-/// # Errors
-/// When the text is not a configuration, with a message for the user.
 pub fn adapt(language: Language, text: &str, place: &GuestResources<'_>) -> Result<String, String> {
     match language {
         Language::Xl => Ok(xl::adapt(text, place)),

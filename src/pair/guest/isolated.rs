@@ -78,9 +78,6 @@ fn with<T>(value: Option<T>, text: impl FnOnce(T) -> String) -> String {
 
 impl Isolation<'_> {
     /// The configuration of the copy. The copy is destroyed when it reboots or crashes.
-    ///
-    /// # Errors
-    /// If `config` is not a valid configuration in `language`.
     pub fn apply(&self, language: Language, config: &str) -> Result<String> {
         match language {
             Language::Libvirt => self.domain(Document::parse(config)?.root_element()),

@@ -83,9 +83,6 @@ pub fn is_met(when: &When, choices: &Choices) -> bool {
 }
 
 /// Checks the keys and values of `when`.
-///
-/// # Errors
-/// For an unknown key, or a value that the key never has.
 pub(super) fn check(when: &When) -> Result<()> {
     let mut keys = WHEN_KEYS.to_vec();
     for section in crate::features::sections() {

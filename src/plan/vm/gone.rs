@@ -61,7 +61,6 @@ pub fn disk_exists_query(answers: &Answers, vm: &str) -> Cmd {
 }
 
 /// A plan that deletes the disk and its snapshots.
-#[must_use]
 pub fn delete_disk_plan(answers: &Answers, vm: &str) -> Plan {
     // A backup that has just ended may be removing a snapshot too.
     const DELETE: &str =

@@ -160,9 +160,6 @@ impl Store {
 
     /// Removes secrets that are no longer in use from the earlier revisions that were read, and returns the numbers of
     /// the affected revisions. Needs no lock, because nothing else writes to earlier revisions.
-    ///
-    /// # Errors
-    /// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
     pub fn forget_secrets(&self, pair: &Pair, what: Forget, dry_run: bool) -> Result<BTreeSet<u64>, Failure> {
         let mut changed = BTreeSet::new();
         for (at, replica) in self.each() {
@@ -180,9 +177,6 @@ impl Store {
 
     /// Copies missing revisions to the node that is behind, and returns a note for the user. The caller must hold the
     /// nodes' lock.
-    ///
-    /// # Errors
-    /// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
     pub fn catch_up(&self, pair: &Pair) -> Result<Option<String>, Failure> {
         let Some(at) = self.behind() else { return Ok(None) };
         let (source, target) = (pair.at(at.peer()), pair.at(at));
@@ -201,9 +195,6 @@ impl Store {
 
 /// Adds a revision to one node after the other. The revision takes effect once the first node has stored it. The caller
 /// must hold the nodes' lock.
-///
-/// # Errors
-/// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
 pub fn add(pair: &Pair, revision: &Revision) -> Result<(), Failure> {
     pair.present()
         .try_for_each(|(_, node)| write(node, &revision.name, revision.content.parent.as_deref(), &revision.line))

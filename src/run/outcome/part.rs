@@ -42,13 +42,11 @@ impl Part {
     }
 
     /// Whether the part can only run where each VM has its own mirror.
-    #[must_use]
     pub fn needs_mirrors(self) -> bool {
         matches!(self, Part::MovePower | Part::PoolFull)
     }
 
     /// The part's name on the command line, such as `cluster-link`.
-    #[must_use]
     pub fn id(self) -> &'static str {
         match self {
             Part::Migrate => "migrate",
@@ -68,7 +66,6 @@ impl Part {
     }
 
     /// The part's title, for lists.
-    #[must_use]
     pub fn title(self) -> &'static str {
         match self {
             Part::Migrate => "Move everything to the other node and back",
@@ -89,20 +86,17 @@ impl Part {
 
     /// Whether the part cuts links between the nodes. While the links are cut, the drill must not block on a node's
     /// response.
-    #[must_use]
     pub fn cuts_links(self) -> bool {
         matches!(self, Part::ClusterLink | Part::ReplicationLink | Part::BothLinks | Part::FencingDead)
     }
 
     /// Whether a node may go down without a clean shutdown, so that the peer has to replay that node's file system
     /// journal.
-    #[must_use]
     pub fn may_crash_a_node(self) -> bool {
         !matches!(self, Part::Migrate | Part::Standby | Part::Halt | Part::DiskError | Part::PoolFull)
     }
 
     /// Describes how the fault is undone.
-    #[must_use]
     pub fn recovery_description(self) -> &'static str {
         match self {
             Part::Migrate => "the constraints are removed; in any case they expire after 30 minutes",
@@ -137,7 +131,6 @@ impl Part {
     }
 
     /// What must happen for the part to pass, in addition to no write being lost and the pair becoming redundant again.
-    #[must_use]
     pub fn expected(self) -> &'static str {
         match self {
             Part::Migrate => {
@@ -167,7 +160,6 @@ impl std::fmt::Display for Part {
 
 /// The requested parts, in order and without duplicates. If `only` is empty, the default parts for the pair. `mirrored`
 /// means that each VM has its own mirror.
-#[must_use]
 pub fn selected(only: &[Part], mirrored: bool) -> Vec<Part> {
     let usual = |part: &Part| match part {
         // Runs only when requested by name.

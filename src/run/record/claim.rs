@@ -114,9 +114,6 @@ impl Claim {
     }
 
     /// Locks both nodes, and writes the record on each node that has none.
-    ///
-    /// # Errors
-    /// A [`Failure`] with exit code 7 when another run is working there, 5 when a node can't be reached.
     pub fn take(&self) -> Result<(), Failure> {
         let results =
             At::both(|at| (self.gone != Some(at)).then(|| self.pair.at(at).exec(&self.lock_command("claim", at))));

@@ -18,9 +18,6 @@ const EVERY: Duration = Duration::from_secs(1);
 /// Waits until the leftover commands have ended on both nodes, so that half-finished work is neither evaluated nor
 /// started a second time. `records` were just read from the nodes, and `resource` is the DRBD resource. Returns whether
 /// there was anything to wait for.
-///
-/// # Errors
-/// A [`Failure`] if a node can't be queried (exit code 5), or on Ctrl-C (130).
 pub fn wait_for_previous_run(
     pair: &Pair,
     resource: &str,

@@ -114,9 +114,6 @@ impl Install {
     }
 
     /// The state folder's install, for a dry run. Saves nothing.
-    ///
-    /// # Errors
-    /// When these are the nodes of another pair, or the state folder can't be read.
     pub fn verified(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<Self> {
         let own = Self::load_for(state, records)?;
         super::check_membership(answers, records, own.as_ref().map(|own| own.id.as_str()))?;

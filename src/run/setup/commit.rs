@@ -24,9 +24,6 @@ type ReportFn<'a> = &'a (dyn Fn(String) -> Result<()> + Sync);
 
 impl Setup {
     /// Whether [`Setup::commit`] would write anything.
-    ///
-    /// # Errors
-    /// When the user's own steps or templates can't be read.
     pub fn has_to_commit(&self, keys: Option<&Secrets>) -> Result<bool> {
         let Some(config) = &self.config else { return Ok(false) };
         Ok(self.has_to_catch_up() || config.changes_file() || self.draft(keys, "", None)?.is_some())
@@ -34,9 +31,6 @@ impl Setup {
 
     /// For a preview: a sentence that announces the new revision, if the pair stores its configuration and would get
     /// one.
-    ///
-    /// # Errors
-    /// As [`Setup::has_to_commit`].
     pub fn would_commit(&self) -> Result<Option<String>> {
         let Some(head) = self.config.as_ref().and_then(Config::head) else { return Ok(None) };
         Ok(self
@@ -50,9 +44,6 @@ impl Setup {
     }
 
     /// Copies missing revisions to the node that is behind. Returns what both nodes stored before the copy.
-    ///
-    /// # Errors
-    /// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
     pub fn catch_up(&self, pair: &Pair, tell: ReportFn<'_>) -> Result<Store> {
         let (store, lost) = Store::read(pair, &self.answers.cluster, false);
         if let Some((at, lost)) = At::BOTH.into_iter().find_map(|at| Some((at, lost[at].as_ref()?))) {
@@ -95,9 +86,6 @@ impl Setup {
 
     /// Removes the secrets that the latest revision no longer uses from the earlier revisions. Call this at the end of
     /// a run, because the old secrets may be needed until then.
-    ///
-    /// # Errors
-    /// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
     pub fn forget_replaced_secrets(&self, pair: &Pair, tell: ReportFn<'_>) -> Result<()> {
         if self.config.as_ref().and_then(Config::head).is_none_or(|head| head.content.parent.is_none()) {
             return Ok(());

@@ -36,9 +36,6 @@ impl std::fmt::Debug for CachedConnections {
 
 impl Setup {
     /// Connections to both nodes. Each is opened when its first command runs.
-    ///
-    /// # Errors
-    /// A [`Failure`](crate::run::failure::Failure) with exit code 5 when a host key is not the expected one.
     pub fn connect(&self, may_write: bool) -> Result<Pair> {
         let ways = self.transports()?;
         for (node, way) in self.answers.nodes.iter().zip(&ways) {
@@ -49,25 +46,16 @@ impl Setup {
 
     /// Read-only connections that tolerate a dead node. If a node is unreachable or has an unexpected host key, every
     /// command on that node fails with that reason, and the other node can still be queried.
-    ///
-    /// # Errors
-    /// When the state folder can't be created.
     pub fn connect_available_read_only(&self) -> Result<Pair> {
         self.connect_available(false)
     }
 
     /// Like [`Setup::connect_available_read_only`], with connections that may write.
-    ///
-    /// # Errors
-    /// When the state folder can't be created.
     pub fn connect_available(&self, may_write: bool) -> Result<Pair> {
         Ok(self.pair(&self.transports()?, may_write))
     }
 
     /// Connections in which the peer stands in for the `lost` node, which is not contacted.
-    ///
-    /// # Errors
-    /// When the state folder can't be created.
     pub fn connect_without(&self, lost: At, may_write: bool) -> Result<Pair> {
         state::make(&self.state)?;
         let ways =
@@ -146,9 +134,6 @@ impl Setup {
     }
 
     /// The login target at which a node responds but rejects the SSH key, if there is one.
-    ///
-    /// # Errors
-    /// When the state folder can't be created.
     pub fn target_rejecting_key(&self, node: &NodeAnswers) -> Result<Option<Target>> {
         state::make(&self.state)?;
         for target in [Some(&node.ssh), node.initial_ssh.as_ref()].into_iter().filter_map(|it| self.target_of(it?)) {

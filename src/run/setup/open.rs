@@ -50,9 +50,6 @@ impl Setup {
     }
 
     /// Like [`Setup::open`], but first applies an edit, without which the answers may be invalid.
-    ///
-    /// # Errors
-    /// As [`Setup::open`].
     pub fn open_amended(
         source: &Source,
         mut global_options: GlobalOptions,
@@ -118,9 +115,6 @@ impl Setup {
     }
 
     /// Performs the comparison with the pair that [`Purpose::Deferred`] postponed.
-    ///
-    /// # Errors
-    /// As [`Setup::open`].
     pub fn compared(self, purpose: Purpose) -> Result<Self> {
         let global_options = self.global_options.clone();
         self.compare_with_nodes(global_options, purpose, &|text| Ok(text.to_owned()))
@@ -195,9 +189,6 @@ impl Setup {
     }
 
     /// Reads all revisions, or only the last one, from the nodes that respond.
-    ///
-    /// # Errors
-    /// When the state folder can't be created.
     pub fn read_store(&self, all: bool) -> Result<Store> {
         self.query_first(|pair| Store::read(pair, &self.answers.cluster, all))
     }
@@ -222,9 +213,6 @@ impl Setup {
 
     /// The setup for an edited text, which may refer to the new file `beside`. Nothing is written until the runner
     /// stores the answers.
-    ///
-    /// # Errors
-    /// When the text is invalid (exit code 3).
     pub fn edited(&self, text: &str, beside: Option<&CompanionFile>) -> Result<Self> {
         let mut config = self.config()?.clone();
         config.beside.extend(beside.cloned());

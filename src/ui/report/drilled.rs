@@ -4,7 +4,6 @@ use super::words::{count, duration};
 use crate::run::outcome::{Outcome, Verdict};
 
 /// The result of one part, as lines.
-#[must_use]
 pub fn lines(outcome: &Outcome) -> Vec<String> {
     match &outcome.verdict {
         Verdict::Skipped(why) => vec![format!("{}: skipped: {why}", outcome.part)],
@@ -39,13 +38,11 @@ pub fn lines(outcome: &Outcome) -> Vec<String> {
 }
 
 /// Seconds with one decimal up to a minute, then like [`duration`].
-#[must_use]
 pub fn precise(seconds: f64) -> String {
     if seconds < 60.0 { format!("{seconds:.1} s") } else { duration(seconds) }
 }
 
 /// A table of all parts, for the end of a drill.
-#[must_use]
 pub fn table(outcomes: &[Outcome]) -> Vec<String> {
     let mut lines = vec![format!(
         "{:17} {:8} {:>16} {:>13} {:>5} {:>15}",

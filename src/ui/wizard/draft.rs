@@ -84,9 +84,6 @@ impl Draft {
     }
 
     /// Returns the draft with these values added. A value for `@secret:NAME` goes to a separate file.
-    ///
-    /// # Errors
-    /// Fails if the structure of the text conflicts with a value's path.
     pub fn with(&self, values: &Values) -> Result<Self> {
         let mut draft = self.clone();
         for (path, value) in values {
@@ -114,9 +111,6 @@ impl Draft {
 
     /// Like [`Draft::load`], but resolves the secrets, including those not yet written to files, so that they can be
     /// tested against the BMCs.
-    ///
-    /// # Errors
-    /// As [`Draft::load`], and when a secret is missing.
     pub fn resolved(&self) -> Result<Loaded, Problems> {
         load::with_unsaved_secrets(&self.text, Path::new("answers"), &self.base, &self.files)
     }

@@ -45,9 +45,6 @@ pub enum Protocol {
 /// on a machine, and only after the user has agreed.
 pub trait Machines {
     /// Whether a machine's host key is known.
-    ///
-    /// # Errors
-    /// When the machine does not answer.
     fn check_host_key(&mut self, reach: &Connection) -> Result<KeyStatus, TransportError>;
 
     /// Saves the host key that the user has verified.
@@ -73,9 +70,6 @@ pub trait Machines {
     fn design(&mut self, reach: &Connection) -> Option<Design>;
 
     /// Finds out which of these network interfaces are connected to each other.
-    ///
-    /// # Errors
-    /// When a machine does not answer.
     fn find_cables(
         &mut self,
         reaches: [&Connection; 2],
@@ -89,9 +83,6 @@ pub trait Machines {
     fn survey(&mut self, reaches: [&Connection; 2]) -> Result<[Facts; 2], (usize, String)>;
 
     /// Checks both machines against the whole plan. `facts`: the result of [`Machines::survey`].
-    ///
-    /// # Errors
-    /// As [`Review::new`].
     fn review(&mut self, setup: &Setup, facts: [Facts; 2]) -> Result<Review>;
 }
 
@@ -105,9 +96,6 @@ pub struct RealMachines {
 
 impl RealMachines {
     /// Does not connect yet.
-    ///
-    /// # Errors
-    /// When the folder for the host keys can't be created.
     pub fn new(global_options: GlobalOptions) -> Result<Self> {
         let folder = tempfile::Builder::new()
             .prefix("hapair-")

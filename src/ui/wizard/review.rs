@@ -38,9 +38,6 @@ pub struct Review {
 
 impl Review {
     /// Checks both machines against the whole plan, without changing anything. Read-only access to `pair` is enough.
-    ///
-    /// # Errors
-    /// When a machine can't be reached or is not supported.
     pub fn new(setup: &Setup, pair: &Pair, facts: [Facts; 2]) -> Result<Self> {
         let session = Session::surveyed(setup, pair.clone(), setup.survey_from_facts(facts, Default::default())?)?;
         let plan = session.plan()?;

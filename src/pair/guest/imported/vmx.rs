@@ -199,9 +199,6 @@ fn ethernet(name: String, all: &mut Ledger, guest: &mut GuestDescription) -> Eth
 }
 
 /// Fills in the definition, the disks without their sizes, the changes and the obstacles of a guest of ESXi.
-///
-/// # Errors
-/// As [`describe`].
 pub fn describe_remote(guest: &mut Candidate, text: &str) -> Result<(), String> {
     let Guest { described: mut own, mut rest, is_linux, boot_order, cards, ties } = read(&guest.id, text)?;
     guest.obstacles.extend(ties.iter().map(|tie| format!("{tie}, which the pair can't keep; remove that")));
