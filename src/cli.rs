@@ -63,7 +63,6 @@ pub struct Cli {
     /// Install from this answers file, like `install --answers FILE`.
     #[command(flatten)]
     pub install: InstallArgs,
-    /// Files and folders.
     #[command(flatten)]
     pub global_options: GlobalOptions,
 }
@@ -86,7 +85,6 @@ pub struct InstallArgs {
     /// fencing test has power-cycled it
     #[arg(long)]
     pub continue_after_reboot: bool,
-    /// How to run the steps.
     #[command(flatten)]
     pub run: RunArgs,
 }
@@ -131,7 +129,6 @@ pub enum Command {
     ///
     /// Lists everything that would prevent an install, and how to fix it. Changes nothing.
     Check {
-        /// The answers file
         #[command(flatten)]
         answers: AnswersArg,
         /// Skip this check; can be repeated
@@ -142,25 +139,16 @@ pub enum Command {
     ///
     /// Changes nothing.
     Plan {
-        /// The answers file
         #[command(flatten)]
         answers: AnswersArg,
-        /// Only this step
-        #[arg(long, value_name = "ID")]
-        step: Option<String>,
-        /// Don't contact the nodes; show everything that a fresh pair would need
-        #[arg(long)]
-        offline: bool,
-        /// Output format
-        #[arg(long, value_enum, default_value = "text")]
-        format: plan::Format,
+        #[command(flatten)]
+        options: plan::Options,
     },
     /// Write the configuration files to a folder
     ///
     /// Writes DIR/<node>/<absolute path>, without contacting a node. Single lines that hapair adds to existing files (/etc/hosts,
     /// authorized_keys) and the cluster's own objects are not included: `plan --offline` shows them.
     Render {
-        /// The answers file
         #[command(flatten)]
         answers: AnswersArg,
         /// Folder to write to
@@ -173,13 +161,11 @@ pub enum Command {
     Step {
         /// Id of the step; `hapair steps` lists them
         id: String,
-        /// The answers file
         #[command(flatten)]
         answers: AnswersArg,
         /// First run the steps that it needs, if they have not been done
         #[arg(long)]
         with_needs: bool,
-        /// How to run it
         #[command(flatten)]
         run: RunArgs,
     },
@@ -201,7 +187,6 @@ pub enum Command {
     ///
     /// Exit code 0 for a healthy pair, 1 for a degraded one, 5 when no node answers.
     Status {
-        /// The answers file
         #[command(flatten)]
         answers: AnswersArg,
         /// Output format
@@ -218,7 +203,6 @@ pub enum Command {
     Events {
         /// Hide the events of all VMs except this one
         vm: Option<String>,
-        /// The answers file
         #[command(flatten)]
         answers: AnswersArg,
         /// How many days of events to show
@@ -232,7 +216,6 @@ pub enum Command {
     ///
     /// The file contains no passwords or keys.
     Report {
-        /// The answers file
         #[command(flatten)]
         answers: AnswersArg,
         /// The file to create [default: named after the pair and the current time]
@@ -246,10 +229,8 @@ pub enum Command {
     ///
     /// Listens on 127.0.0.1 until Ctrl-C, and prints an address with a token. Whoever has that address is root on both nodes.
     Web {
-        /// The answers file
         #[command(flatten)]
         answers: AnswersArg,
-        /// How to serve it
         #[command(flatten)]
         options: web::Options,
     },
@@ -260,10 +241,8 @@ pub enum Command {
     ///
     /// Both nodes store the answers, including every earlier revision.
     Config {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
-        /// What to do
         #[command(subcommand)]
         order: config::ConfigCommand,
     },
@@ -271,13 +250,11 @@ pub enum Command {
     ///
     /// `snapshot`, `rollback` and `grow` need a mirror for each VM (`layout: drbd-per-vm`).
     Vm {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
         /// Skip this check; can be repeated
         #[arg(long, value_name = "NAME", global = true)]
         ignore: Vec<String>,
-        /// What to do
         #[command(subcommand)]
         order: vm::VmCommand,
     },
@@ -285,13 +262,11 @@ pub enum Command {
     ///
     /// For planned work: the VMs keep running on the other node.
     Node {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
         /// Skip this check; can be repeated
         #[arg(long, value_name = "NAME", global = true)]
         ignore: Vec<String>,
-        /// What to do
         #[command(subcommand)]
         order: node::NodeCommand,
     },
@@ -304,7 +279,6 @@ pub enum Command {
         /// once
         #[arg(long, value_name = "ID")]
         release: Option<String>,
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
         /// Skip this check; can be repeated
@@ -316,10 +290,8 @@ pub enum Command {
     },
     /// Enlarge the storage pool for the VMs' disks
     Pool {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
-        /// What to do
         #[command(subcommand)]
         order: pool::PoolCommand,
     },
@@ -327,7 +299,6 @@ pub enum Command {
     ///
     /// The VMs start by themselves once both nodes have booted again.
     Shutdown {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
         /// Confirm without a prompt: the name of the cluster
@@ -336,7 +307,6 @@ pub enum Command {
     },
     /// Switch both nodes on, and wait until the VMs run
     Startup {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
     },
@@ -345,10 +315,8 @@ pub enum Command {
     /// `hapair status` reports when a recovery is needed. `alone` and `split-brain` ask for confirmation; run them
     /// again to continue after an interruption.
     Recover {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
-        /// What to recover from
         #[command(subcommand)]
         case: recover::RecoverCommand,
     },
@@ -356,7 +324,6 @@ pub enum Command {
     ///
     /// Tests one failure after another on a running pair, and repairs the pair after each. Asks for confirmation first.
     Drill {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
         /// Run only this part; can be repeated
@@ -373,7 +340,6 @@ pub enum Command {
     ///
     /// Undoes the steps in reverse order. First shows what will be removed and what stays, and asks for confirmation.
     Undo {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
         /// Undo only this step and all later ones

@@ -16,8 +16,7 @@ use serde_json::Value;
 
 use crate::answers::Answers;
 use crate::answers::fields::Field;
-use crate::command::invocation::{OperationArgs, needed};
-use crate::command::load::load_live;
+use crate::command::invocation::OperationArgs;
 use crate::command::status::prometheus::Gauges;
 use crate::diagnosis::preflight::Finding;
 use crate::diagnosis::status::node::NodeStatus;
@@ -122,10 +121,8 @@ pub enum Command {
     /// The page is set up by `install`, from the section `web` of the answers file. A change needs only one node to be
     /// up.
     User {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
-        /// What to do
         #[command(subcommand)]
         command: users::command::UserCommand,
     },
@@ -133,22 +130,18 @@ pub enum Command {
     ///
     /// The repository and the schedule are set up by `install`, from the section `backup` of the answers file.
     Backup {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
         /// Skip this preflight check; can be repeated
         #[arg(long, value_name = "NAME", global = true)]
         ignore: Vec<String>,
-        /// What to do
         #[command(subcommand)]
         order: backup::cli::BackupCommand,
     },
     /// Add or remove a witness: a third machine with a tie-breaking vote
     Witness {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
-        /// What to do
         #[command(subcommand)]
         order: witness::cli::WitnessCommand,
     },
@@ -156,20 +149,16 @@ pub enum Command {
     ///
     /// Alerts are set up by `install`, from the section `alerts` of the answers file.
     Alerts {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
-        /// What to do
         #[command(subcommand)]
         order: alerts::cli::AlertsCommand,
     },
     /// On a node: respond to a power failure; hapair-ups.service runs this
     #[command(hide = true)]
     Ups {
-        /// How to run it
         #[command(flatten)]
         args: OperationArgs,
-        /// What to do
         #[command(subcommand)]
         order: ups::cli::UpsCommand,
     },
@@ -180,14 +169,13 @@ pub enum Command {
 
 impl Command {
     /// Runs the subcommand, and returns the exit code.
-    pub fn run(self, global_options: GlobalOptions) -> Result<u8> {
+    pub fn run(self, global_options: &GlobalOptions) -> Result<u8> {
         match self {
             Self::User { args, command } => {
-                let setup =
-                    load_live(&needed(args.answers, &global_options, "user")?, global_options, Vec::new(), &[])?;
+                let setup = args.target(global_options, "user")?.load_live()?;
                 users::command::run(&setup, &command, args.dry_run, args.format)
             }
-            Self::Backup { args, ignore, order } => backup::cli::run(&args, &global_options, &ignore, order),
+            Self::Backup { args, ignore, order } => backup::cli::run(&args, global_options, &ignore, order),
             Self::Witness { args, order } => witness::cli::run(&args, global_options, order),
             Self::Alerts { args, order } => alerts::cli::run(&args, global_options, order),
             Self::Ups { args, order } => ups::cli::run(&args, global_options, order),

@@ -5,14 +5,18 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use hapair::answers::load::Secrets;
 use hapair::cli::config::ConfigCommand;
-use hapair::cli::node::NodeRequest;
+use hapair::cli::node::NodeCommand;
 use hapair::cli::recover::RecoverCommand;
+use hapair::cli::vm::VmCommand;
 use hapair::cli::{self, Cli, Command, InstallArgs, RunArgs};
 use hapair::command::ask::{self, AfterWizard};
 use hapair::command::ignore::{may_ignore, may_ignore_live};
-use hapair::command::invocation::{OperationArgs, needed, operate};
-use hapair::command::load::{load, load_as_written, load_for, load_live, load_offline, open};
+use hapair::command::invocation::OperationArgs;
+use hapair::command::load::Target;
+use hapair::command::node::NodeOperation;
 use hapair::command::operation::Options;
+use hapair::command::recover::Request;
+use hapair::command::replace::{NewBmc, Part, Replacement};
 use hapair::command::{self, command_line, install, print_message};
 use hapair::drill::injector::NoInjector;
 use hapair::exit;
@@ -44,7 +48,9 @@ fn main() -> ExitCode {
 }
 
 fn run(cli: Cli) -> anyhow::Result<u8> {
-    let global_options = cli.global_options;
+    let global_options = &cli.global_options;
+    let find = |answers, command| Target::find(answers, global_options, command);
+    let this_node = Target { source: Source::ThisNode, options: global_options.clone() };
     let Some(command) = cli.command else {
         let InstallArgs { answers, continue_after_reboot, run } = cli.install;
         if answers.is_none() && global_options.hosts.is_empty() {
@@ -53,54 +59,34 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                 return Err(WrongUsage(why.to_owned()).into());
             }
             may_ignore(&run.ignore)?;
-            return ask::run(None, &global_options, &AfterWizard::Install { ignore: run.ignore });
+            return ask::run(None, global_options, &AfterWizard::Install { ignore: run.ignore });
         }
-        return install(
-            &needed(answers, &global_options, "install")?,
-            global_options,
-            run,
-            continue_after_reboot,
-            None,
-        );
+        return install(find(answers, "install")?, run, continue_after_reboot, None);
     };
     if !global_options.hosts.is_empty() && matches!(command, Command::Ask { .. } | Command::Rehearse(_)) {
         return Err(WrongUsage("--host is for a pair that is installed; leave it out".to_owned()).into());
     }
     match command {
-        Command::Ask { answers } => ask::run(answers.as_deref(), &global_options, &AfterWizard::Save),
+        Command::Ask { answers } => ask::run(answers.as_deref(), global_options, &AfterWizard::Save),
         Command::Install(InstallArgs { answers, continue_after_reboot, run }) => {
-            install(&needed(answers, &global_options, "install")?, global_options, run, continue_after_reboot, None)
+            install(find(answers, "install")?, run, continue_after_reboot, None)
         }
         Command::Step { id, answers, with_needs, run } => {
             command::step::known(&Catalog::load(global_options.steps_dir.as_deref())?, &id)?;
-            install(
-                &needed(answers.answers, &global_options, "step")?,
-                global_options,
-                run,
-                false,
-                Some((id, with_needs)),
-            )
+            install(find(answers.answers, "step")?, run, false, Some((id, with_needs)))
         }
         Command::Check { answers, ignore } => {
             may_ignore(&ignore)?;
-            let mut setup =
-                load_for(Purpose::Propose, &needed(answers.answers, &global_options, "check")?, global_options)?;
-            setup.ignore = ignore;
-            command::check::run(&setup)
+            command::check::run(&Setup { ignore, ..find(answers.answers, "check")?.load_for(Purpose::Propose)? })
         }
-        Command::Plan { answers, step, offline, format } => {
-            let source = needed(answers.answers, &global_options, "plan")?;
-            let setup = if offline {
-                load_offline(&source, global_options)?
-            } else {
-                load_for(Purpose::Propose, &source, global_options)?
-            };
+        Command::Plan { answers, options } => {
+            let target = find(answers.answers, "plan")?;
+            let setup = if options.offline { target.load_offline()? } else { target.load_for(Purpose::Propose)? };
             warn(&setup);
-            command::plan::run(&setup, &command::plan::Options { step, offline, format })?;
-            Ok(exit::DONE)
+            command::plan::run(&setup, &options).map(|()| exit::DONE)
         }
         Command::Render { answers, out } => {
-            let mut setup = load_offline(&needed(answers.answers, &global_options, "render")?, global_options)?;
+            let mut setup = find(answers.answers, "render")?.load_offline()?;
             setup.answers.mask_secrets();
             warn(&setup);
             let count = command::render::run(&setup, &out)?;
@@ -114,128 +100,108 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::Steps { answers: None } if global_options.hosts.is_empty() => {
             print(&command::steps::list(&Catalog::load(global_options.steps_dir.as_deref())?))
         }
-        Command::Steps { answers } => print(&command::steps::text(&command::steps::states(&load(
-            &needed(answers, &global_options, "steps")?,
-            global_options,
-        )?)?)),
+        Command::Steps { answers } => {
+            print(&command::steps::text(&command::steps::states(&find(answers, "steps")?.load(&[])?)?))
+        }
         Command::Explain { id, answers } => {
             let setup = if answers.is_none() && global_options.hosts.is_empty() {
-                Setup::new(lab::mapping::tutorial(), global_options)?
+                Setup::new(lab::mapping::tutorial(), global_options.clone())?
             } else {
-                load_offline(&needed(answers, &global_options, "explain")?, global_options)?
+                find(answers, "explain")?.load_offline()?
             };
             print(&command::explain::page(setup, &id)?)
         }
         Command::Status { answers, format, watch, health } => {
-            let setup = load(&needed(answers.answers, &global_options, "status")?, global_options)?;
+            let setup = find(answers.answers, "status")?.load(&[])?;
             let watch = watch.map(std::time::Duration::from_secs);
             let options = command::status::Options { format, watch, health_only: health };
             command::status::run(&setup, options)
         }
         Command::Events { vm, answers, days, format } => {
-            let setup =
-                load_live(&needed(answers.answers, &global_options, "events")?, global_options, Vec::new(), &[])?;
+            let setup = find(answers.answers, "events")?.load_live()?;
             command::events::run(&setup, vm.as_deref(), days, format).map(|()| exit::DONE)
         }
         Command::Report { answers, out, days } => {
-            let setup =
-                load_live(&needed(answers.answers, &global_options, "report")?, global_options, Vec::new(), &[])?;
+            let setup = find(answers.answers, "report")?.load_live()?;
             command::report::run(&setup, out, days).map(|()| exit::DONE)
         }
-        Command::Web { answers, options } => hapair::web::run(
-            &needed(answers.answers, &global_options, "web")?,
-            global_options,
-            options,
-            &cli::command(),
-        ),
+        Command::Web { answers, options } => {
+            hapair::web::run(&find(answers.answers, "web")?.source, global_options.clone(), options, &cli::command())
+        }
         Command::WebService(part) => {
-            hapair::web::service::run(&part, global_options, &cli::command()).map(|()| exit::DONE)
+            hapair::web::service::run(&part, global_options.clone(), &cli::command()).map(|()| exit::DONE)
         }
         Command::Config { args, order } => config(&args, global_options, order),
-        Command::Vm { args, ignore, order } => vm(&args, global_options, ignore, order),
-        Command::Node { args, ignore, order } => {
-            let source = needed(args.answers.clone(), &global_options, "node")?;
-            match order.request() {
-                (node, NodeRequest::Planned(request)) => {
-                    let setup = load_live(&source, global_options, ignore, command::node::CHECKS)?;
-                    operate(&source, &args, None, |how| command::node::run(&setup, &node, request, how))
-                }
-                (node, NodeRequest::Replace(new)) => {
-                    may_ignore(&ignore)?;
-                    let setup = Setup { ignore, ..load(&source, global_options)? };
-                    operate(&source, &args, None, |how| command::replace::run(&setup, &node, &new, how))
-                }
-            }
-        }
+        Command::Vm { args, ignore, order } => vm(&args, args.target(global_options, "vm")?, &ignore, order),
+        Command::Node { args, ignore, order } => node(&args, &args.target(global_options, "node")?, &ignore, order),
         Command::Update { release, args, ignore, confirm } => {
-            let source = needed(args.answers.clone(), &global_options, "update")?;
+            let target = args.target(global_options, "update")?;
             let Some(id) = release else {
-                let setup = load_live(&source, global_options, ignore, command::update::CHECKS)?;
-                return operate(&source, &args, confirm, |how| command::update::run(&setup, how));
+                let setup = target.load_live_ignoring(&ignore, command::update::CHECKS)?;
+                return args.operate(&target, confirm, |how| command::update::run(&setup, how));
             };
             may_ignore_live(&ignore, command::update::CHECKS)?;
-            let setup = Setup { ignore, ..load(&source, global_options)? };
-            operate(&source, &args, confirm, |how| command::update::release::run(setup, &id, how))
+            let setup = Setup { ignore, ..target.load(&[])? };
+            args.operate(&target, confirm, |how| command::update::release::run(setup, &id, how))
         }
         Command::Pool { args, order: cli::pool::PoolCommand::Grow { devices, erase } } => {
-            let source = needed(args.answers.clone(), &global_options, "pool")?;
-            let setup = load_live(&source, global_options, Vec::new(), &[])?;
-            operate(&source, &args, None, |how| command::pool::grow(&setup, &devices, &erase, how))
+            let target = args.target(global_options, "pool")?;
+            let setup = target.load_live()?;
+            args.operate(&target, None, |how| command::pool::grow(&setup, &devices, &erase, how))
         }
         Command::Shutdown { args, confirm } => {
-            let source = needed(args.answers.clone(), &global_options, "shutdown")?;
-            let setup = load_live(&source, global_options, Vec::new(), &[])?;
-            operate(&source, &args, confirm, |how| command::power::shutdown(&setup, how))
+            let target = args.target(global_options, "shutdown")?;
+            let setup = target.load_live()?;
+            args.operate(&target, confirm, |how| command::power::shutdown(&setup, how))
         }
         Command::Startup { args } => {
-            let source = needed(args.answers.clone(), &global_options, "startup")?;
-            let setup = open(&source, global_options, Secrets::Resolve, Purpose::Follow)?;
-            operate(&source, &args, None, |how| command::power::startup(&setup, how))
+            let target = args.target(global_options, "startup")?;
+            let setup = target.open(Secrets::Resolve, Purpose::Follow)?;
+            args.operate(&target, None, |how| command::power::startup(&setup, how))
         }
         Command::Recover { args, case } => {
-            let source = needed(args.answers.clone(), &global_options, "recover")?;
-            let setup = load_live(&source, global_options, Vec::new(), &[])?;
-            let (request, confirm) = match case {
+            let target = args.target(global_options, "recover")?;
+            let setup = target.load_live()?;
+            match case {
                 RecoverCommand::Retry { resource } => {
-                    return operate(&source, &args, None, |how| command::recover::retry::run(&setup, &resource, how));
+                    args.operate(&target, None, |how| command::recover::retry::run(&setup, &resource, how))
                 }
                 RecoverCommand::Copies { vm, keep, confirm } => {
                     let run = |how: &Options<'_>| features::copies::command::run(&setup, vm.as_deref(), &keep, how);
-                    return operate(&source, &args, confirm, run);
+                    args.operate(&target, confirm, run)
                 }
-                RecoverCommand::Repair(case) => case.request(),
-            };
-            operate(&source, &args, confirm, |how| command::recover::run(&setup, &request, how))
+                RecoverCommand::Repair(request) => {
+                    let (Request::Alone { confirm, .. } | Request::SplitBrain { confirm, .. }) = &request;
+                    args.operate(&target, confirm.clone(), |how| command::recover::run(&setup, &request, how))
+                }
+            }
         }
         Command::Drill { args, only, report, confirm } => {
-            let source = needed(args.answers.clone(), &global_options, "drill")?;
-            let setup = load(&source, global_options)?;
-            operate(&source, &args, confirm, |how| {
+            let target = args.target(global_options, "drill")?;
+            let setup = target.load(&[])?;
+            args.operate(&target, confirm, |how| {
                 let hand = &std::cell::RefCell::new(NoInjector);
                 let options = command::drill::Options { only: &only, report, run: how.clone(), ground: None, hand };
                 command::drill::run(&setup, &options)
             })
         }
         Command::Undo { args, until, confirm } => {
-            let source = needed(args.answers.clone(), &global_options, "undo")?;
-            let setup = load(&source, global_options)?;
-            operate(&source, &args, confirm, |how| command::undo::run(&setup, until.as_deref(), how))
+            let target = args.target(global_options, "undo")?;
+            let setup = target.load(&[])?;
+            args.operate(&target, confirm, |how| command::undo::run(&setup, until.as_deref(), how))
         }
         Command::Feature(command) => command.run(global_options),
-        Command::Rehearse(args) => lab::run(&args, global_options, &args),
+        Command::Rehearse(args) => lab::run(&args, global_options.clone(), &args),
         Command::Schema => print(&format!("{:#}\n", hapair::answers::schema::schema())),
         Command::Build => print(&format!("{}\n", hapair::plan::action::own_program::BUILD)),
-        Command::CrashCheck => {
-            command::crash_check::run(|| load_live(&Source::ThisNode, global_options, Vec::new(), &[]))
-                .map(|()| exit::DONE)
-        }
+        Command::CrashCheck => command::crash_check::run(|| this_node.load_live()).map(|()| exit::DONE),
         Command::ScheduledSnapshots { take } => {
-            let load = || load_live(&Source::ThisNode, global_options, Vec::new(), &[]);
+            let load = || this_node.load_live();
             command::vm::scheduled::run(take, load, &Options::new(&Cancel::listen()?, command_line(&Source::ThisNode)))
         }
         Command::CatchUp if !command::alone::is_peer_back() => Ok(exit::DONE),
         Command::CatchUp => {
-            let (setup, cancel) = (load(&Source::ThisNode, global_options)?, Cancel::listen()?);
+            let (setup, cancel) = (this_node.load(&[])?, Cancel::listen()?);
             let whole = install::Run::whole("catch-up", Options::new(&cancel, setup.command("install")));
             install::run(&setup, &install::Run { extent: install::Extent::CatchUp, ..whole })
         }
@@ -243,17 +209,14 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::Sample => command::sample::run().map(|()| exit::DONE),
         Command::GuestCheck { wait } => command::guest_check::run(wait.as_deref()).map(|()| exit::DONE),
         Command::Completions { shell } => print(&cli::completions::text(shell)),
-        Command::Man { dir } => {
-            cli::man::write(&dir)?;
-            Ok(exit::DONE)
-        }
+        Command::Man { dir } => cli::man::write(&dir).map(|()| exit::DONE),
     }
 }
 
-fn config(args: &OperationArgs, global_options: GlobalOptions, order: ConfigCommand) -> anyhow::Result<u8> {
+fn config(args: &OperationArgs, global_options: &GlobalOptions, order: ConfigCommand) -> anyhow::Result<u8> {
     use command::config;
     let is_named = args.answers.is_some() || !global_options.hosts.is_empty();
-    let source =
+    let target =
         match (command::answers_file::find(args.answers.clone(), &global_options.hosts, "config", |_| ()), &order) {
             // An existing export file that is being updated also provides the addresses of its pair.
             (found, ConfigCommand::Export { file })
@@ -261,81 +224,89 @@ fn config(args: &OperationArgs, global_options: GlobalOptions, order: ConfigComm
                     && !matches!(found, Ok(Source::ThisNode))
                     && file.metadata().is_ok_and(|it| it.len() > 0) =>
             {
-                Source::File(file.clone())
+                Target { source: Source::File(file.clone()), options: global_options.clone() }
             }
-            _ => needed(args.answers.clone(), &global_options, "config")?,
+            _ => args.target(global_options, "config")?,
         };
     match order {
         ConfigCommand::Show { revision, secrets } => {
-            config::show(&load_as_written(&source, global_options)?, revision, secrets, args.format)
+            config::show(&target.load_as_written()?, revision, secrets, args.format)
         }
-        ConfigCommand::ForgetSecrets => {
-            config::forget_secrets(&load_as_written(&source, global_options)?, args.dry_run)
-        }
+        ConfigCommand::ForgetSecrets => config::forget_secrets(&target.load_as_written()?, args.dry_run),
         ConfigCommand::RotateKeys => {
-            let setup = load(&source, global_options)?;
-            operate(&source, args, None, |how| command::rotate_keys::run(&setup, how))
+            let setup = target.load(&[])?;
+            args.operate(&target, None, |how| command::rotate_keys::run(&setup, how))
         }
-        ConfigCommand::History => config::history(&load_as_written(&source, global_options)?, args.format),
-        ConfigCommand::Export { file } => {
-            config::export(&load_as_written(&source, global_options)?, &file, args.dry_run)
-        }
+        ConfigCommand::History => config::history(&target.load_as_written()?, args.format),
+        ConfigCommand::Export { file } => config::export(&target.load_as_written()?, &file, args.dry_run),
         ConfigCommand::Edit { ignore, confirm } => {
             may_ignore(&ignore)?;
-            let setup = Setup { ignore, ..open(&source, global_options, Secrets::Resolve, Purpose::Follow)? };
-            operate(&source, args, confirm, |how| config::edit(&setup, how))
+            let setup = Setup { ignore, ..target.open(Secrets::Resolve, Purpose::Follow)? };
+            args.operate(&target, confirm, |how| config::edit(&setup, how))
         }
     }
 }
 
-fn vm(
-    args: &OperationArgs,
-    global_options: GlobalOptions,
-    ignore: Vec<String>,
-    order: cli::vm::VmCommand,
-) -> anyhow::Result<u8> {
-    let source = needed(args.answers.clone(), &global_options, "vm")?;
-    let whole = || {
-        may_ignore(&ignore)?;
-        anyhow::Ok(Setup { ignore: ignore.clone(), ..load(&source, global_options.clone())? })
+fn node(args: &OperationArgs, target: &Target, ignore: &[String], order: NodeCommand) -> anyhow::Result<u8> {
+    let planned = |node: &str, operation| {
+        let setup = target.load_live_ignoring(ignore, command::node::CHECKS)?;
+        args.operate(target, None, |how| command::node::run(&setup, node, operation, how))
     };
+    let replace = |node: &str, new| {
+        let setup = target.load(ignore)?;
+        args.operate(target, None, |how| command::replace::run(&setup, node, &new, how))
+    };
+    match order {
+        NodeCommand::Drain { node } => planned(&node, NodeOperation::Drain),
+        NodeCommand::Resume { node } => planned(&node, NodeOperation::Resume),
+        NodeCommand::Reboot { node } => planned(&node, NodeOperation::Reboot),
+        NodeCommand::Replace { node, host_key, disk, bmc } => {
+            replace(&node, Replacement { part: Part::Machine, host_key, disk, bmc })
+        }
+        NodeCommand::ReplaceDisk { node, disk } => {
+            replace(&node, Replacement { part: Part::Disk, host_key: None, disk, bmc: NewBmc::default() })
+        }
+    }
+}
+
+fn vm(args: &OperationArgs, mut target: Target, ignore: &[String], order: VmCommand) -> anyhow::Result<u8> {
     let on_vm = |setup: &Setup, vm: &str, confirm: Option<String>, run: &dyn Fn(&Options<'_>) -> anyhow::Result<u8>| {
         command::consent::check_for_vm(confirm.as_deref(), vm, &setup.answers.cluster)?;
-        operate(&source, args, confirm, |how| run(&Options { vm: Some(vm.to_owned()), ..how.clone() }))
+        args.operate(&target, confirm, |how| run(&Options { vm: Some(vm.to_owned()), ..how.clone() }))
     };
     let edit_device = |(vm, edit, confirm): cli::vm::devices::Parsed| {
-        let setup = whole()?;
+        let setup = target.load(ignore)?;
         on_vm(&setup, &vm, confirm, &|how| command::vm::devices::run(&setup, &vm, &edit, how))
     };
     match order {
-        cli::vm::VmCommand::Disk(order) => return edit_device(order.into()),
-        cli::vm::VmCommand::Nic(order) => return edit_device(order.into()),
-        cli::vm::VmCommand::Import { request, confirm } => {
-            let setup = whole()?;
-            return operate(&source, args, confirm, |how| features::import::command::run(&setup, &request, how));
+        VmCommand::Disk(order) => return edit_device(order.into()),
+        VmCommand::Nic(order) => return edit_device(order.into()),
+        VmCommand::Import { request, confirm } => {
+            let setup = target.load(ignore)?;
+            return args.operate(&target, confirm, |how| features::import::command::run(&setup, &request, how));
         }
-        cli::vm::VmCommand::Clone(request) => {
-            let setup = whole()?;
-            return operate(&source, args, None, |how| command::vm::clone::run(&setup, &request, how));
+        VmCommand::Clone(request) => {
+            let setup = target.load(ignore)?;
+            return args.operate(&target, None, |how| command::vm::clone::run(&setup, &request, how));
         }
         _ => {}
     }
     if let Some((vm, edit, confirm)) = order.answers_edit()? {
-        let setup = whole()?;
+        let setup = target.load(ignore)?;
         return on_vm(&setup, &vm, confirm, &|how| command::vm::described::run(&setup, &vm, &edit, how));
     }
     let checks = [hapair::plan::vm::POOL_RESERVE];
-    if matches!(order, cli::vm::VmCommand::List) {
+    if matches!(order, VmCommand::List) {
         // `vm list` gets the VMs from the cluster, in a single round trip.
-        may_ignore_live(&ignore, &checks)?;
-        let global_options = GlobalOptions { read_ahead: command::vm::list::reads(None), ..global_options };
-        return command::vm::list::run(&load_as_written(&source, global_options)?, args.format).map(|()| exit::DONE);
+        may_ignore_live(ignore, &checks)?;
+        target.options.read_ahead = command::vm::list::reads(None);
+        return command::vm::list::run(&target.load_as_written()?, args.format).map(|()| exit::DONE);
     }
-    let setup = load_live(&source, global_options, ignore, &checks)?;
-    if let cli::vm::VmCommand::Show { name } = &order {
+    let setup = target.load_live_ignoring(ignore, &checks)?;
+    if let VmCommand::Show { name } = &order {
         return command::vm::show::run(&setup, name, args.format).map(|()| exit::DONE);
     }
-    if let cli::vm::VmCommand::Console { name, vnc, port } = &order {
+    if let VmCommand::Console { name, vnc, port } = &order {
         if args.dry_run || args.format != Format::Text {
             return Err(WrongUsage("a console has neither --dry-run nor --format".to_owned()).into());
         }
@@ -357,15 +328,14 @@ fn print(text: &str) -> anyhow::Result<u8> {
 
 /// Runs the whole install or a single step, which may run the steps that it needs first.
 fn install(
-    source: &Source,
-    global_options: GlobalOptions,
+    target: Target,
     args: RunArgs,
     continue_after_reboot: bool,
     step: Option<(String, bool)>,
 ) -> anyhow::Result<u8> {
     may_ignore(&args.ignore)?;
     // Don't contact a node until the command line has been validated.
-    let mut setup = Setup::open(source, global_options, Secrets::Resolve, Purpose::Deferred)?;
+    let mut setup = Setup::open(&target.source, target.options, Secrets::Resolve, Purpose::Deferred)?;
     if let Some(name) = &args.skip_fencing_proof {
         setup.skip_fencing_proof(name)?;
         if !args.dry_run && !command::consent::without_proof(&setup.answers.cluster)? {
@@ -397,7 +367,7 @@ fn install(
             dry_run: args.dry_run,
             confirm: args.confirm,
             format: args.format,
-            ..Options::new(&cancel, command_line(source))
+            ..Options::new(&cancel, command_line(&target.source))
         },
     };
     install::run_with_images(setup, &run)

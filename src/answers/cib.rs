@@ -32,4 +32,3 @@ impl Reader<'_> {
         Some(Cib { stickiness: stickiness?, failure_stickiness: failure_stickiness? })
     }
 }
-

@@ -35,7 +35,6 @@ impl Network {
     pub fn port(&self) -> String {
         self.vlan.map_or_else(|| self.interface.clone(), |id| format!("{}.{id}", self.interface))
     }
-
 }
 
 impl Reader<'_> {

@@ -20,7 +20,6 @@ pub struct StartOrder {
     pub priority: Option<u16>,
 }
 
-
 /// Maps each VM to the VMs listed in its `after`.
 type Dependencies<'a> = BTreeMap<&'a str, Vec<&'a str>>;
 

@@ -132,7 +132,6 @@ impl Reader<'_> {
         Some(Origin { machine: Machine::Here, path, member, format, other_files: false, download: Some(download) })
     }
 
-    /// The path at which a download is cached.
     fn cached(&self, download: &Download) -> PathBuf {
         let folder = |name: &str| (self.references.env)(name).map(PathBuf::from).filter(|path| path.is_absolute());
         let cache = folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache")));

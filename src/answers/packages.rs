@@ -18,4 +18,3 @@ impl Reader<'_> {
         Some(Packages { mirror: self.take(&section, "mirror", value::mirror)? })
     }
 }
-

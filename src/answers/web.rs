@@ -40,4 +40,3 @@ impl Reader<'_> {
 fn proxy(text: &str) -> Result<Ipv4Addr, String> {
     text.parse().ok().filter(Ipv4Addr::is_loopback).map_or_else(|| net::server(text), Ok)
 }
-

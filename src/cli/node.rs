@@ -1,9 +1,8 @@
 //! The subcommands of `hapair node`.
 
-use clap::{Args, Subcommand};
+use clap::Subcommand;
 
-use crate::command::node::NodeOperation;
-use crate::command::replace::{NewBmc, Part, Replacement};
+use crate::command::replace::{NewBmc, NewDisk};
 
 /// What to do with a node.
 #[derive(Debug, Subcommand)]
@@ -36,10 +35,8 @@ pub enum NodeCommand {
         /// Fingerprint of the new machine's SSH host key [default: ask]
         #[arg(long, value_name = "SHA256:...")]
         host_key: Option<String>,
-        /// The new machine's disk
         #[command(flatten)]
         disk: NewDisk,
-        /// The new machine's BMC
         #[command(flatten)]
         bmc: NewBmc,
     },
@@ -50,44 +47,7 @@ pub enum NodeCommand {
     ReplaceDisk {
         /// Name of the node
         node: String,
-        /// The disk
         #[command(flatten)]
         disk: NewDisk,
     },
-}
-
-/// How a new disk differs from the one in the answers.
-#[derive(Debug, Args)]
-pub struct NewDisk {
-    /// The partition for the mirror [default: the one in the answers; ask if there is no such device]
-    #[arg(long, value_name = "PATH")]
-    device: Option<String>,
-    /// Allow all data on the disk to be destroyed; confirm with the disk's serial number or by-id name
-    #[arg(long, value_name = "SERIAL")]
-    erase: Option<String>,
-}
-
-/// The parsed request of `hapair node`.
-#[derive(Debug)]
-pub enum NodeRequest {
-    /// Planned maintenance.
-    Planned(NodeOperation),
-    /// Replacement of a machine or a disk.
-    Replace(Replacement),
-}
-
-impl NodeCommand {
-    /// The node's name, and what to do with it.
-    pub fn request(self) -> (String, NodeRequest) {
-        let replace = |part, host_key, NewDisk { device, erase }, bmc| {
-            NodeRequest::Replace(Replacement { part, host_key, device, erase, bmc })
-        };
-        match self {
-            Self::Drain { node } => (node, NodeRequest::Planned(NodeOperation::Drain)),
-            Self::Resume { node } => (node, NodeRequest::Planned(NodeOperation::Resume)),
-            Self::Reboot { node } => (node, NodeRequest::Planned(NodeOperation::Reboot)),
-            Self::Replace { node, host_key, disk, bmc } => (node, replace(Part::Machine, host_key, disk, bmc)),
-            Self::ReplaceDisk { node, disk } => (node, replace(Part::Disk, None, disk, NewBmc::default())),
-        }
-    }
 }

@@ -3,9 +3,10 @@
 pub mod devices;
 
 use clap::{Args, Subcommand};
+use serde::Serialize;
 
-use crate::answers::Answers;
 use crate::answers::load::size::size;
+use crate::answers::{Answers, written};
 use crate::command::vm::keys::Files;
 use crate::command::vm::{clone, described, label};
 use crate::exit::WrongUsage;
@@ -24,50 +25,11 @@ pub enum VmCommand {
         name: String,
     },
     /// Create a VM, and add it to the answers file
-    Add {
-        /// Name of the VM
-        name: String,
-        /// The VM's properties
-        #[command(flatten)]
-        keys: Box<Keys>,
-        /// A cloud image, or the disk or configuration of an existing guest: a local file, NODE:/path, or a URL
-        #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["config", "image"])]
-        from: Option<String>,
-        /// Allow the imported configuration to use files or devices of the node; hapair lists them and prints the
-        /// checksum
-        #[arg(long, value_name = "VM:CHECKSUM", requires = "from")]
-        confirm: Option<String>,
-        /// The checksum that the download must have
-        #[arg(long, value_name = "HEX", requires = "from")]
-        sha256: Option<String>,
-        /// `raw` copies the disk unchanged; `auto` detects the format from the content [default: as declared in the
-        /// guest's configuration; raw for a block device; else auto]
-        #[arg(long, value_name = "FORMAT", requires = "from")]
-        disk_format: Option<String>,
-        /// Also read the files that an image on a node refers to, such as its backing file
-        #[arg(long, requires = "from")]
-        other_files: bool,
-        /// An installer CD: a local file or NODE:/path; repeat the option to add a driver CD
-        #[arg(long, value_name = "FILE", conflicts_with = "config")]
-        iso: Vec<String>,
-        /// Size of the disk, such as 20G [default: the size of the image; 20G for an installer; else 1G]
-        #[arg(long, value_name = "SIZE")]
-        disk: Option<String>,
-        /// Initial content of the disk: `demo`, `blank`, or an image on the first node (file:PATH) [default: demo]
-        #[arg(long, value_name = "IMAGE", conflicts_with = "config")]
-        image: Option<String>,
-        /// Your own configuration on the first node (file:PATH), instead of all other options
-        #[arg(long, value_name = "FILE")]
-        config: Option<String>,
-        /// For a cloud image
-        #[command(flatten)]
-        cloud: Box<Cloud>,
-    },
+    Add(Box<NewVm>),
     /// Change a VM's memory, CPUs or hardware (at its next start), or its CD (at once)
     Change {
         /// Name of the VM
         name: String,
-        /// The VM's properties
         #[command(flatten)]
         keys: Box<Keys>,
         /// Eject the VM's CDs now, and delete their copies on the nodes
@@ -173,8 +135,54 @@ pub enum VmCommand {
     },
 }
 
+/// The arguments of `vm add`. The fields that are serialized are keys of the answers file.
+#[derive(Debug, Clone, Args, Serialize)]
+pub struct NewVm {
+    /// Name of the VM
+    #[serde(skip)]
+    name: String,
+    #[command(flatten)]
+    #[serde(flatten)]
+    keys: Keys,
+    /// A cloud image, or the disk or configuration of an existing guest: a local file, NODE:/path, or a URL
+    #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["config", "image"])]
+    from: Option<String>,
+    /// Allow the imported configuration to use files or devices of the node; hapair lists them and prints the
+    /// checksum
+    #[arg(long, value_name = "VM:CHECKSUM", requires = "from")]
+    #[serde(skip)]
+    confirm: Option<String>,
+    /// The checksum that the download must have
+    #[arg(long, value_name = "HEX", requires = "from")]
+    sha256: Option<String>,
+    /// `raw` copies the disk unchanged; `auto` detects the format from the content [default: as declared in the
+    /// guest's configuration; raw for a block device; else auto]
+    #[arg(long, value_name = "FORMAT", requires = "from")]
+    #[serde(rename = "format")]
+    disk_format: Option<String>,
+    /// Also read the files that an image on a node refers to, such as its backing file
+    #[arg(long, requires = "from")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    other_files: bool,
+    /// An installer CD: a local file or NODE:/path; repeat the option to add a driver CD
+    #[arg(long, value_name = "FILE", conflicts_with = "config")]
+    #[serde(skip)]
+    iso: Vec<String>,
+    /// Size of the disk, such as 20G [default: the size of the image; 20G for an installer; else 1G]
+    #[arg(long, value_name = "SIZE")]
+    disk: Option<String>,
+    /// Initial content of the disk: `demo`, `blank`, or an image on the first node (file:PATH) [default: demo]
+    #[arg(long, value_name = "IMAGE", conflicts_with = "config")]
+    image: Option<String>,
+    /// Your own configuration on the first node (file:PATH), instead of all other options
+    #[arg(long, value_name = "FILE")]
+    config: Option<String>,
+    #[command(flatten)]
+    cloud_init: Cloud,
+}
+
 /// The keys of a VM in the answers file that can be changed later.
-#[derive(Debug, Clone, Default, Args)]
+#[derive(Debug, Clone, Default, Args, Serialize)]
 pub struct Keys {
     /// Memory, such as 2G
     #[arg(long, value_name = "SIZE")]
@@ -245,11 +253,12 @@ pub struct Keys {
 }
 
 /// The settings that are passed to cloud-init.
-#[derive(Debug, Clone, Default, Args)]
+#[derive(Debug, Clone, Default, Args, Serialize)]
 #[command(next_help_heading = "Cloud images")]
 pub struct Cloud {
     /// A public key that may log in, such as ~/.ssh/id_ed25519.pub; may be repeated
     #[arg(long, value_name = "FILE")]
+    #[serde(skip)]
     ssh_key: Vec<String>,
     /// The user who logs in with the SSH key [default: cloud-user]
     #[arg(long, value_name = "NAME")]
@@ -265,84 +274,27 @@ pub struct Cloud {
     dns: Option<String>,
     /// Your own user-data; it is copied beside the answers file
     #[arg(long, value_name = "FILE")]
+    #[serde(skip)]
     user_data: Option<String>,
-}
-
-/// The keys that have a value.
-fn given<const N: usize>(all: [(&str, Option<String>); N]) -> Vec<(String, String)> {
-    all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
-}
-
-impl Keys {
-    fn given(self) -> Vec<(String, String)> {
-        given([
-            ("memory", self.memory),
-            ("vcpus", self.vcpus),
-            ("bridge", self.bridge),
-            ("mac", self.mac),
-            ("firmware", self.firmware),
-            ("os", self.os),
-            ("disk_bus", self.disk_bus),
-            ("nic_model", self.nic_model),
-            ("cd", self.cd),
-            ("tpm", self.tpm),
-            ("prefer", self.prefer),
-            ("shutdown_timeout", self.shutdown_timeout),
-            ("after", self.after),
-            ("priority", self.priority),
-            ("backup", self.backup),
-            ("check", self.check),
-            ("check_timeout", self.check_timeout),
-            ("on_hang", self.on_hang),
-            ("disk_rate", self.disk_rate),
-            ("disk_iops", self.disk_iops),
-            ("snapshots", self.snapshots),
-            ("keep_snapshots", self.keep_snapshots),
-        ])
-    }
 }
 
 impl VmCommand {
     /// For commands that edit a VM in the answers file: the VM's name, the edit, and the confirmation. `None` for all
     /// other commands.
-    pub fn answers_edit(&self) -> Result<Option<(String, described::VmEdit, Option<String>)>, WrongUsage> {
+    pub fn answers_edit(&self) -> anyhow::Result<Option<(String, described::VmEdit, Option<String>)>> {
         Ok(match self.clone() {
-            Self::Add {
-                name,
-                keys,
-                from,
-                sha256,
-                disk_format,
-                other_files,
-                iso,
-                cloud,
-                disk,
-                image,
-                config,
-                confirm,
-            } => {
-                let own = given([
-                    ("from", from),
-                    ("sha256", sha256),
-                    ("format", disk_format),
-                    ("other_files", other_files.then(|| "true".to_owned())),
-                    ("disk", disk),
-                    ("image", image),
-                    ("config", config),
-                    ("cloud_init.user", cloud.user),
-                    ("cloud_init.address", cloud.address),
-                    ("cloud_init.gateway", cloud.gateway),
-                    ("cloud_init.dns", cloud.dns),
-                ]);
-                let files = Files { iso, ssh_keys: cloud.ssh_key, user_data: cloud.user_data };
-                Some((name, described::VmEdit::Add([keys.given(), own].concat(), files), confirm))
+            Self::Add(new) => {
+                let keys = written::keys(&new)?;
+                let files =
+                    Files { iso: new.iso, ssh_keys: new.cloud_init.ssh_key, user_data: new.cloud_init.user_data };
+                Some((new.name, described::VmEdit::Add(keys, files), new.confirm))
             }
             Self::Change { name, keys, eject } => {
-                let keys = keys.given();
+                let keys = written::keys(keys)?;
                 if keys.is_empty() && !eject {
                     return Err(WrongUsage(format!(
                         "nothing to change for {name}: give at least one of the options that `hapair vm change --help` lists; to enlarge a disk, use hapair vm grow"
-                    )));
+                    )).into());
                 }
                 Some((name, described::VmEdit::Change { keys, eject }, None))
             }
@@ -360,7 +312,7 @@ impl VmCommand {
             Self::List
             | Self::Show { .. }
             | Self::Console { .. }
-            | Self::Add { .. }
+            | Self::Add(_)
             | Self::Change { .. }
             | Self::Disk(_)
             | Self::Nic(_)
@@ -423,11 +375,19 @@ mod tests {
         let described = |line: &str| {
             let cli = Cli::try_parse_from(["hapair", "vm"].into_iter().chain(line.split(' '))).expect(line);
             let Some(Command::Vm { order, .. }) = cli.command else { panic!("not a VM's") };
-            order.answers_edit().map(|found| found.map(|(_, operation, _)| operation)).map_err(|error| error.0)
+            order
+                .answers_edit()
+                .map(|found| found.map(|(_, operation, _)| operation))
+                .map_err(|error| error.to_string())
         };
         let key = |key: &str, value: &str| (key.to_owned(), value.to_owned());
         let added = Add(vec![key("memory", "2G"), key("disk", "20G")], super::Files::default());
         assert_eq!(described("add web --disk 20G --memory 2G"), Ok(Some(added)));
+        let keys =
+            vec![key("from", "a"), key("format", "raw"), key("other_files", "true"), key("cloud_init.user", "u")];
+        let files = super::Files { ssh_keys: vec!["k".to_owned()], ..super::Files::default() };
+        let line = "add web --from a --disk-format raw --other-files --user u --ssh-key k --confirm c";
+        assert_eq!(described(line), Ok(Some(Add(keys, files))));
         assert_eq!(described("change --tpm web"), Ok(Some(Change { keys: vec![key("tpm", "true")], eject: false })));
         assert_eq!(described("change web --eject"), Ok(Some(Change { keys: Vec::new(), eject: true })));
         assert_eq!(described("remove web --delete-disk"), Ok(Some(Remove { disk: true })));

@@ -5,11 +5,10 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Args;
 
+use super::command_line;
+use super::load::Target;
 use super::operation::Options;
-use super::{answers_file, command_line, print_message};
-use crate::exit::WrongUsage;
 use crate::run::cancel::Cancel;
-use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
 use crate::ui::report::Format;
 
@@ -27,18 +26,20 @@ pub struct OperationArgs {
     pub dry_run: bool,
 }
 
-/// Finds the source of the answers for a command that needs a pair. Prints the file's path if no option named the file.
-pub fn needed(given: Option<PathBuf>, global_options: &GlobalOptions, command: &str) -> Result<Source, WrongUsage> {
-    answers_file::find(given, &global_options.hosts, command, print_message)
-}
+impl OperationArgs {
+    pub fn target(&self, options: &GlobalOptions, command: &str) -> Result<Target> {
+        Target::find(self.answers.clone(), options, command)
+    }
 
-/// Runs an operation with the options of the command line.
-pub fn operate(
-    source: &Source,
-    args: &OperationArgs,
-    confirm: Option<String>,
-    run: impl FnOnce(&Options<'_>) -> Result<u8>,
-) -> Result<u8> {
-    let cancel = Cancel::listen()?;
-    run(&Options { dry_run: args.dry_run, confirm, format: args.format, ..Options::new(&cancel, command_line(source)) })
+    /// Runs an operation with the options of the command line.
+    pub fn operate(
+        &self,
+        target: &Target,
+        confirm: Option<String>,
+        run: impl FnOnce(&Options<'_>) -> Result<u8>,
+    ) -> Result<u8> {
+        let cancel = Cancel::listen()?;
+        let defaults = Options::new(&cancel, command_line(&target.source));
+        run(&Options { dry_run: self.dry_run, confirm, format: self.format, ..defaults })
+    }
 }

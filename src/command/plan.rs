@@ -30,12 +30,16 @@ pub enum Format {
 }
 
 /// What to show.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, clap::Args)]
 pub struct Options {
-    /// Only this step.
+    /// Only this step
+    #[arg(long, value_name = "ID")]
     pub step: Option<String>,
-    /// Contact no node.
+    /// Don't contact the nodes; show everything that a fresh pair would need
+    #[arg(long)]
     pub offline: bool,
+    /// Output format
+    #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
 }
 

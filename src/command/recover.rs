@@ -20,20 +20,34 @@ use crate::run::failure::{Failure, refused, unreachable};
 use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
 
-/// What to recover from, with the names as they were typed.
-#[derive(Debug, Clone)]
+/// Recoveries that can lose data.
+#[derive(Debug, clap::Subcommand)]
 pub enum Request {
-    /// One node is gone.
+    /// Run the VMs on one node while the other is gone
+    ///
+    /// For a node that has booted and waits for a peer that won't come back soon. Also for a peer that is off but could
+    /// not be fenced, for example because its BMC has no power. First make sure that the peer is powered off. The command
+    /// refuses to run if the peer responds, and never uses a copy that is known to be out of date.
     Alone {
-        /// The other one.
-        survivor: String,
+        /// The node that has survived
+        node: String,
+        /// Confirm without a prompt: the name of the node that is gone
+        #[arg(long, value_name = "NAME")]
+        confirm: Option<String>,
     },
-    /// Both nodes have written.
+    /// End a split brain by discarding one node's writes
+    ///
+    /// First shows how much each node has written, and asks for confirmation. With a mirror for each VM, the discarded copy stays as a
+    /// snapshot.
     SplitBrain {
-        /// The VM whose mirror is meant; `None` for all.
+        /// Only the mirror of this VM [default: every mirror with a split brain]
         vm: Option<String>,
-        /// The node whose data stays.
+        /// The node whose data is kept
+        #[arg(long, value_name = "NODE")]
         keep: String,
+        /// Confirm without a prompt: the name of the cluster
+        #[arg(long, value_name = "CLUSTER")]
+        confirm: Option<String>,
     },
 }
 
@@ -56,11 +70,11 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
 fn run_on(setup: &Setup, request: &Request, options: &Options<'_>, connect: Connect<'_>) -> Result<u8> {
     let answers = &setup.answers;
     let (command, at, needs) = match request {
-        Request::Alone { survivor } => {
-            let at = node_named(answers, survivor)?;
+        Request::Alone { node, .. } => {
+            let at = node_named(answers, node)?;
             ("recover alone", at, RequiredNodes::Only(at))
         }
-        Request::SplitBrain { vm, keep } => {
+        Request::SplitBrain { vm, keep, .. } => {
             split_brain::check_vm(answers, vm.as_deref())?;
             (
                 "recover split-brain",

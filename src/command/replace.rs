@@ -45,16 +45,24 @@ pub enum Part {
     Disk,
 }
 
+/// How a new disk differs from the one in the answers.
+#[derive(Debug, Clone, clap::Args)]
+pub struct NewDisk {
+    /// The partition for the mirror [default: the one in the answers; ask if there is no such device]
+    #[arg(long, value_name = "PATH")]
+    device: Option<String>,
+    /// Allow all data on the disk to be destroyed; confirm with the disk's serial number or by-id name
+    #[arg(long, value_name = "SERIAL")]
+    erase: Option<String>,
+}
+
 /// New hardware, and how it differs from the answers.
 #[derive(Debug, Clone)]
 pub struct Replacement {
     pub part: Part,
     /// Fingerprint of the new host key.
     pub host_key: Option<String>,
-    /// The new backing device.
-    pub device: Option<String>,
-    /// Consent to erase the new device.
-    pub erase: Option<String>,
+    pub disk: NewDisk,
     pub bmc: NewBmc,
 }
 
@@ -63,8 +71,8 @@ pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) 
     let at = node_named(&setup.answers, name)?;
     let verb = if new.part == Part::Machine { "replace" } else { "replace-disk" };
     let command = format!("node {verb} {name}");
-    let text = set(setup.text()?, at, "device", new.device.as_deref())?;
-    let text = new.bmc.apply(setup, at, &set(&text, at, "erase", new.erase.as_deref())?)?;
+    let text = set(setup.text()?, at, "device", new.disk.device.as_deref())?;
+    let text = new.bmc.apply(setup, at, &set(&text, at, "erase", new.disk.erase.as_deref())?)?;
     let next = setup.edited(&text, None)?;
     Sequence::run(setup, &command, &["node", verb, name], options, |options| {
         stages(setup, next, at, new, &command, options)
@@ -124,7 +132,7 @@ fn stages(
         proves_both |= is_new;
     }
     let (facts, _) = next.read(&next.connect(false)?, Depth::Whole)?;
-    if device_size(&next, &facts, at).is_none() && new.device.is_none() && std::io::stdin().is_terminal() {
+    if device_size(&next, &facts, at).is_none() && new.disk.device.is_none() && std::io::stdin().is_terminal() {
         next = next.edited(&set(next.text()?, at, "device", Some(&ask_for_device(&next, &facts[at], at)?))?, None)?;
     }
     check_size(&next, &facts, at)?;

@@ -124,7 +124,6 @@ impl ScenarioContext<'_> {
         &self.answers.nodes[at].name
     }
 
-    /// The stages of a part.
     pub fn stages(&self, part: Part, bmcs: &[String]) -> Vec<Stage> {
         let at = self.serving;
         let pulled = |orders: Vec<DrillCommand>, plugs, until| Stage { orders, migrations: Vec::new(), plugs, until };

@@ -11,6 +11,26 @@ use anyhow::{Context, Result, bail};
 /// How many of a failed command's last lines are shown.
 const LAST_LINES: usize = 8;
 
+/// What users other than root need in addition, to build an image whose files belong to root.
+pub const TOOLS_WITHOUT_ROOT: &[(&str, &str)] = &[("fakeroot", "fakeroot"), ("newuidmap", "uidmap")];
+
+/// A message that lists the missing programs of an engine and their Debian packages; `None` if none are missing.
+pub(super) fn missing(engine: &str, tools: &[(&str, &str)], is_there: impl Fn(&str) -> bool) -> Option<String> {
+    let others: &[(&str, &str)] = if rustix::process::geteuid().is_root() { &[] } else { TOOLS_WITHOUT_ROOT };
+    let absent = tools.iter().chain(others).filter(|(program, _)| !is_there(program));
+    let (programs, mut packages): (Vec<&str>, Vec<&str>) = absent.copied().unzip();
+    if programs.is_empty() {
+        return None;
+    }
+    packages.sort_unstable();
+    packages.dedup();
+    Some(format!(
+        "A rehearsal with {engine} needs programs that aren't installed: {}.\nInstall them (as root), then try again:\n  apt-get install --no-install-recommends {}",
+        programs.join(", "),
+        packages.join(" ")
+    ))
+}
+
 /// Runs a program and returns its standard output. `doing` describes the purpose, for messages ("unpack the root
 /// tree").
 ///

@@ -23,7 +23,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use tempfile::TempDir;
 
-pub use self::emulator::{Bug, Emulator, TOOLS, TOOLS_WITHOUT_ROOT, kvm_works, missing};
+pub use self::emulator::{Bug, Emulator, TOOLS, kvm_works, missing};
 
 use self::chassis::Chassis;
 use self::clock::Clock;

@@ -24,7 +24,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 
 pub use self::namespace::{enter_command, enter_namespace, inside};
-pub use self::tools::{TOOLS, TOOLS_WITHOUT_ROOT, missing};
+pub use self::tools::{TOOLS, missing};
 
 use self::chassis::Chassis;
 use self::disks::Disks;

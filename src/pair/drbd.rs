@@ -121,7 +121,6 @@ pub struct Proc {
 }
 
 impl Proc {
-    /// A device by its minor.
     pub fn minor(&self, minor: u32) -> Option<&Device> {
         self.devices.iter().find(|d| d.minor == Some(minor))
     }

@@ -151,7 +151,6 @@ impl Lvm {
         self.volume(POOL).filter(|volume| volume.is_pool())
     }
 
-    /// A volume by its name.
     pub fn volume(&self, name: &str) -> Option<&Volume> {
         self.volumes.iter().find(|volume| volume.name == name)
     }

@@ -68,7 +68,6 @@ impl Refusal {
     }
 }
 
-/// Kind of refusal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RefusalKind {

@@ -71,7 +71,6 @@ impl Templates {
         Ok(Self { tera, plain: Tera::new(), sources })
     }
 
-    /// Renders a template.
     pub fn render(&self, name: &str, values: &Value) -> Result<String> {
         self.render_with(name, &Variables::new(values)?)
     }

@@ -23,7 +23,6 @@ systemctl daemon-reload
 systemctl enable "$1"
 sync"#;
 
-/// The command that installs the unit.
 pub fn install_command(unit: &str) -> Cmd {
     Cmd::write_sh(INSTALL, [UNIT]).stdin(unit)
 }

@@ -116,7 +116,8 @@ fn the_manual_tells_of_each_trouble_that_status_names() {
 /// The README's apt command must list, and the package must suggest, every tool that a rehearsal runs.
 #[test]
 fn the_readme_and_the_package_name_all_that_a_rehearsal_calls() {
-    use hapair::lab::uml::{TOOLS, TOOLS_WITHOUT_ROOT};
+    use hapair::lab::command::TOOLS_WITHOUT_ROOT;
+    use hapair::lab::uml::TOOLS;
 
     // Installed on every Debian system.
     const ESSENTIAL: [&str; 7] = ["apt", "coreutils", "dpkg", "mount", "perl-base", "tar", "util-linux"];

@@ -18,7 +18,6 @@ pub(crate) struct Edit {
     pub(crate) text: String,
 }
 
-/// One typo.
 #[derive(Debug, Clone)]
 pub(crate) struct Typo {
     /// The problem to report.

@@ -62,7 +62,7 @@ fn recover_alone(nodes: &[Arc<Scripted>; 2], name: &str, confirm: &str) -> Resul
         sequence: None,
     };
     let node = |at: At| Node { name: setup.names()[at].clone(), transport: nodes[at].clone() };
-    run_on(&setup, &Request::Alone { survivor: name.into() }, &options, &|_, _| Ok(Pair(At::BOTH.map(node))))
+    run_on(&setup, &Request::Alone { node: name.into(), confirm: None }, &options, &|_, _| Ok(Pair(At::BOTH.map(node))))
 }
 
 #[test]

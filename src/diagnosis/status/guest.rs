@@ -13,7 +13,6 @@ use crate::node::{Cmd, Output};
 const TIMEOUT_SECONDS: &str = "15";
 const TIMEOUT_MESSAGE: &str = "no answer within";
 
-/// The state of a guest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(tag = "state", content = "reason", rename_all = "kebab-case")]
 pub enum GuestState {

@@ -3,8 +3,7 @@
 use clap::Subcommand;
 
 use super::command;
-use crate::command::invocation::{OperationArgs, needed, operate};
-use crate::command::load::load_live;
+use crate::command::invocation::OperationArgs;
 use crate::exit;
 use crate::run::setup::GlobalOptions;
 
@@ -21,11 +20,11 @@ pub enum AlertsCommand {
     Check,
 }
 
-pub(crate) fn run(args: &OperationArgs, global_options: GlobalOptions, order: AlertsCommand) -> anyhow::Result<u8> {
-    let source = needed(args.answers.clone(), &global_options, "alerts")?;
-    let setup = load_live(&source, global_options, Vec::new(), &[])?;
+pub(crate) fn run(args: &OperationArgs, global_options: &GlobalOptions, order: AlertsCommand) -> anyhow::Result<u8> {
+    let target = args.target(global_options, "alerts")?;
+    let setup = target.load_live()?;
     match order {
-        AlertsCommand::Test => operate(&source, args, None, |how| command::test(&setup, how)),
+        AlertsCommand::Test => args.operate(&target, None, |how| command::test(&setup, how)),
         AlertsCommand::Send => command::send(&setup).map(|()| exit::DONE),
         AlertsCommand::Check => command::check(&setup).map(|()| exit::DONE),
     }

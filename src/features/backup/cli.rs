@@ -1,7 +1,5 @@
 //! The subcommands of `hapair backup`.
 
-use std::path::PathBuf;
-
 use clap::{Args, Subcommand};
 
 use super::command::choice::Choice;
@@ -9,13 +7,11 @@ use super::command::prune;
 use super::command::{self, all, files, restore, verify};
 use super::protocol::RepositoryChoice;
 use crate::command::ignore::may_ignore;
-use crate::command::invocation::{OperationArgs, needed, operate};
-use crate::command::load::{load, load_live};
-use crate::exit;
-use crate::exit::WrongUsage;
+use crate::command::invocation::OperationArgs;
+use crate::command::load::Target;
+use crate::exit::{self, WrongUsage};
 use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
-use crate::run::setup::Setup;
 use crate::ui::report::Format;
 
 /// What to do.
@@ -33,7 +29,6 @@ pub enum BackupCommand {
     List {
         /// List only the backups of this VM
         vm: Option<String>,
-        /// The repository
         #[command(flatten)]
         from: RepositoryArg,
     },
@@ -52,7 +47,6 @@ pub enum BackupCommand {
         /// Use the latest backup taken on or before this day or time, such as '2027-01-31 14:30'
         #[arg(long, value_name = "DATE", value_parser = crate::time::parse_limit, conflicts_with_all = ["id", "all"])]
         date: Option<jiff::Timestamp>,
-        /// The repository
         #[command(flatten)]
         from: RepositoryArg,
         /// Name of the restored VM; if the original still exists, the copy gets no network interface [default: the name
@@ -68,7 +62,6 @@ pub enum BackupCommand {
     },
     /// Boot a backup on the idle node, without a network, and report whether it comes up
     Verify {
-        /// The backup
         #[command(flatten)]
         backup: BackupArg,
         /// Seconds to wait for the guest to boot
@@ -77,19 +70,10 @@ pub enum BackupCommand {
     },
     /// List or download the files in a backup
     Files {
-        /// The backup
         #[command(flatten)]
         backup: BackupArg,
-        /// A file or a folder, as the guest sees it
-        #[arg(default_value = "/")]
-        path: String,
-        /// Download the file or folder into this folder
-        #[arg(long, value_name = "DIR")]
-        out: Option<PathBuf>,
-        /// Read only this file system, such as /dev/sdb1; use it for a file system that the guest's fstab does not
-        /// mount
-        #[arg(long, value_name = "DEVICE")]
-        filesystem: Option<String>,
+        #[command(flatten)]
+        request: files::Request,
     },
     /// On another machine: remove old backups from a repository that the nodes only append to
     ///
@@ -123,7 +107,6 @@ pub struct BackupArg {
     /// Use the latest backup taken on or before this day or time, such as '2027-01-31 14:30'
     #[arg(long, value_name = "DATE", value_parser = crate::time::parse_limit, conflicts_with_all = ["id"])]
     date: Option<jiff::Timestamp>,
-    /// The repository
     #[command(flatten)]
     from: RepositoryArg,
 }
@@ -141,37 +124,37 @@ pub(crate) fn run(
     order: BackupCommand,
 ) -> anyhow::Result<u8> {
     may_ignore(ignore)?;
-    let source = match &order {
+    let target = match &order {
         // Pruning does not contact a pair, so the source is a placeholder.
-        BackupCommand::Prune(_) => Source::ThisNode,
-        _ => needed(args.answers.clone(), global_options, "backup")?,
+        BackupCommand::Prune(_) => Target { source: Source::ThisNode, options: global_options.clone() },
+        _ => args.target(global_options, "backup")?,
     };
-    let whole = || anyhow::Ok(Setup { ignore: ignore.to_vec(), ..load(&source, global_options.clone())? });
-    let live = || load_live(&source, global_options.clone(), ignore.to_vec(), &[]);
+    let whole = || target.load(ignore);
+    let live = || target.load_live_ignoring(ignore, &[]);
     match order {
         BackupCommand::Run { vms } => {
             let setup = live()?;
-            operate(&source, args, None, |how| command::run(&setup, &vms, how))
+            args.operate(&target, None, |how| command::run(&setup, &vms, how))
         }
         BackupCommand::List { vm, from } => command::list(&live()?, vm.as_deref(), from.into(), args.format),
         BackupCommand::Verify { backup, timeout } => {
             let setup = live()?;
-            operate(&source, args, None, |how| verify::run(&setup, &backup.into(), timeout, how))
+            args.operate(&target, None, |how| verify::run(&setup, &backup.into(), timeout, how))
         }
-        BackupCommand::Files { backup, path, out, filesystem } => {
+        BackupCommand::Files { backup, request } => {
             if args.dry_run || args.format != Format::Text {
                 return Err(WrongUsage("backup files has neither --dry-run nor --format".to_owned()).into());
             }
-            files::run(&live()?, &backup.into(), &files::Request { path, out, filesystem }).map(|()| exit::DONE)
+            files::run(&live()?, &backup.into(), &request).map(|()| exit::DONE)
         }
         BackupCommand::Restore { vm: Some(vm), id, date, from, name, bridge, confirm, .. } => {
             let (setup, name) = (whole()?, name.unwrap_or_else(|| vm.clone()));
             let request =
                 restore::Request { name, choice: Choice { vm, id, before: date, which: from.into() }, bridge };
-            operate(&source, args, confirm, |how| restore::run(&setup, &request, how))
+            args.operate(&target, confirm, |how| restore::run(&setup, &request, how))
         }
         BackupCommand::Restore { vm: None, id, from, bridge, .. } => {
-            operate(&source, args, None, |how| all::run(&whole, &all::Request { id, which: from.into(), bridge }, how))
+            args.operate(&target, None, |how| all::run(&whole, &all::Request { id, which: from.into(), bridge }, how))
         }
         BackupCommand::Prune(request) => prune::run(&request, args.dry_run, args.format).map(|()| exit::DONE),
     }

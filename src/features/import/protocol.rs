@@ -36,7 +36,6 @@ pub enum Goal {
     Discard,
 }
 
-/// The input of a job.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct JobInput {
     pub import: Import,

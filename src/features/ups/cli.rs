@@ -5,8 +5,7 @@ use clap::Subcommand;
 use super::command::Response;
 use super::command::{self, watch};
 use crate::answers::load::Secrets;
-use crate::command::invocation::{OperationArgs, needed, operate};
-use crate::command::load::open;
+use crate::command::invocation::OperationArgs;
 use crate::command::node::LIVE_MIGRATION;
 use crate::exit;
 use crate::run::setup::GlobalOptions;
@@ -26,16 +25,16 @@ pub enum UpsCommand {
     Wait,
 }
 
-pub(crate) fn run(args: &OperationArgs, global_options: GlobalOptions, order: UpsCommand) -> anyhow::Result<u8> {
+pub(crate) fn run(args: &OperationArgs, global_options: &GlobalOptions, order: UpsCommand) -> anyhow::Result<u8> {
     match order {
         UpsCommand::Watch => watch::run().map(|()| exit::DONE),
         UpsCommand::Wait => watch::wait_for_mains().map(|()| exit::DONE),
         UpsCommand::Respond(response) => {
-            let source = needed(args.answers.clone(), &global_options, "ups")?;
+            let target = args.target(global_options, "ups")?;
             // Restarting one guest that can't migrate live is better than losing all guests.
             let ignore = vec![LIVE_MIGRATION.to_owned()];
-            let setup = Setup { ignore, ..open(&source, global_options, Secrets::Resolve, Purpose::AsWritten)? };
-            operate(&source, args, None, |how| command::run(&setup, response, how))
+            let setup = Setup { ignore, ..target.open(Secrets::Resolve, Purpose::AsWritten)? };
+            args.operate(&target, None, |how| command::run(&setup, response, how))
         }
     }
 }

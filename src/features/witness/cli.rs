@@ -5,8 +5,7 @@ use clap::Subcommand;
 use super::command;
 use super::command::NewWitness;
 use super::command::image::Image;
-use crate::command::invocation::{OperationArgs, needed, operate};
-use crate::command::load::load;
+use crate::command::invocation::OperationArgs;
 use crate::exit;
 use crate::run::setup::GlobalOptions;
 
@@ -29,19 +28,18 @@ pub enum WitnessCommand {
     Image(Image),
 }
 
-pub(crate) fn run(args: &OperationArgs, global_options: GlobalOptions, order: WitnessCommand) -> anyhow::Result<u8> {
-    let source = || needed(args.answers.clone(), &global_options, "witness");
+pub(crate) fn run(args: &OperationArgs, global_options: &GlobalOptions, order: WitnessCommand) -> anyhow::Result<u8> {
     match order {
         WitnessCommand::Add(new) => {
-            let source = source()?;
-            operate(&source, args, None, |how| command::add(&source, global_options, &new, how))
+            let target = args.target(global_options, "witness")?;
+            args.operate(&target, None, |how| command::add(&target.source, global_options.clone(), &new, how))
         }
         WitnessCommand::Remove => {
-            let source = source()?;
-            operate(&source, args, None, |how| command::remove(&load(&source, global_options)?, how))
+            let target = args.target(global_options, "witness")?;
+            args.operate(&target, None, |how| command::remove(&target.load(&[])?, how))
         }
         WitnessCommand::Image(image) => {
-            command::image::build(&image, &global_options, args.dry_run).map(|()| exit::DONE)
+            command::image::build(&image, global_options, args.dry_run).map(|()| exit::DONE)
         }
     }
 }

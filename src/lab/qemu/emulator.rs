@@ -28,30 +28,13 @@ pub const TOOLS: &[(&str, &str)] = &[
     ("sha256sum", "coreutils"),
 ];
 
-/// What users other than root need in addition, to build an image whose files belong to root.
-pub const TOOLS_WITHOUT_ROOT: &[(&str, &str)] = &[("fakeroot", "fakeroot"), ("newuidmap", "uidmap")];
-
 const PROGRAM: &str = "qemu-system-x86_64";
 
 /// A message that lists the missing programs and how to install them; `None` if none are missing. `qemu` is the
 /// emulator that the user chose, if any.
 pub fn missing(qemu: Option<&Path>) -> Option<String> {
-    let others: &[(&str, &str)] = if rustix::process::geteuid().is_root() { &[] } else { TOOLS_WITHOUT_ROOT };
     let asked = |program: &str| qemu.is_some() && program == PROGRAM;
-    let absent: Vec<&(&str, &str)> =
-        TOOLS.iter().chain(others).filter(|(program, _)| !asked(program) && find_program(program).is_none()).collect();
-    if absent.is_empty() {
-        return None;
-    }
-    let programs: Vec<&str> = absent.iter().map(|(program, _)| *program).collect();
-    let mut packages: Vec<&str> = absent.iter().map(|(_, package)| *package).collect();
-    packages.sort_unstable();
-    packages.dedup();
-    Some(format!(
-        "A rehearsal with QEMU needs programs that aren't installed: {}.\nInstall them (as root), then try again:\n  apt-get install --no-install-recommends {}",
-        programs.join(", "),
-        packages.join(" ")
-    ))
+    command::missing("QEMU", TOOLS, |program| asked(program) || find_program(program).is_some())
 }
 
 /// Where a program is: in PATH, or in the system's own folders, which not every user has in PATH.

@@ -27,25 +27,9 @@ pub const TOOLS: &[(&str, &str)] = &[
     ("sha256sum", "coreutils"),
 ];
 
-/// What users other than root need in addition, to build an image whose files belong to root.
-pub const TOOLS_WITHOUT_ROOT: &[(&str, &str)] = &[("fakeroot", "fakeroot"), ("newuidmap", "uidmap")];
-
 /// Says which programs are missing here and how to install them; `None` if none are missing.
 pub fn missing() -> Option<String> {
-    let others: &[(&str, &str)] = if rustix::process::geteuid().is_root() { &[] } else { TOOLS_WITHOUT_ROOT };
-    let absent: Vec<&(&str, &str)> = TOOLS.iter().chain(others).filter(|(program, _)| !is_there(program)).collect();
-    if absent.is_empty() {
-        return None;
-    }
-    let programs: Vec<&str> = absent.iter().map(|(program, _)| *program).collect();
-    let mut packages: Vec<&str> = absent.iter().map(|(_, package)| *package).collect();
-    packages.sort_unstable();
-    packages.dedup();
-    Some(format!(
-        "A rehearsal with User-Mode Linux needs programs that aren't installed: {}.\nInstall them (as root), then try again:\n  apt-get install --no-install-recommends {}",
-        programs.join(", "),
-        packages.join(" ")
-    ))
+    crate::lab::command::missing("User-Mode Linux", TOOLS, is_there)
 }
 
 fn is_there(program: &str) -> bool {

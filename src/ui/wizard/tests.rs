@@ -121,7 +121,6 @@ impl Asker for ScriptedUser {
     }
 }
 
-/// Fake machines.
 struct FakeMachines {
     facts: [Facts; 2],
     strange: bool,

@@ -22,14 +22,18 @@ use crate::run::failure::{failed, refused, unreachable};
 use crate::run::setup::Setup;
 
 /// The options of `backup files`.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, clap::Args)]
 pub struct Request {
-    /// The path inside the guest.
-    pub path: String,
-    /// The folder to fetch the path into. If `None`, the path is only listed.
-    pub out: Option<PathBuf>,
-    /// Restricts the search to this file system of the guest.
-    pub filesystem: Option<String>,
+    /// A file or a folder, as the guest sees it
+    #[arg(default_value = "/")]
+    path: String,
+    /// Download the file or folder into this folder
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Read only this file system, such as /dev/sdb1; use it for a file system that the guest's fstab does not
+    /// mount
+    #[arg(long, value_name = "DEVICE")]
+    filesystem: Option<String>,
 }
 
 /// Lists or fetches a path of a backup.

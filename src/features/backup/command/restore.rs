@@ -136,7 +136,6 @@ impl Restore<'_> {
         Naming { name, bridge: bridge.as_deref(), is_same_computer }
     }
 
-    /// The operation that writes the volumes.
     fn write_volumes_operation<'s>(&self, session: &Session<'s>, is_new: bool) -> Result<Operation<'s>> {
         let Session { setup, survey, pair, .. } = session;
         let (answers, name) = (&setup.answers, self.request.name.as_str());

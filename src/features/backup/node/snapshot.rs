@@ -12,7 +12,6 @@ use super::vm::{Vm, Volume};
 use super::{base, host, thin};
 use crate::plan::variables::UEFI_VOLUME;
 
-/// The snapshot of one volume.
 #[derive(Debug)]
 pub(super) struct VolumeSnapshot {
     pub(super) number: u32,
