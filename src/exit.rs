@@ -33,13 +33,6 @@ pub const MEANINGS: [(u8, &str); 9] = [
 ];
 
 /// Wrong usage that the command line parser can't detect: exit code [`USAGE`].
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct WrongUsage(pub String);
-
-impl std::fmt::Display for WrongUsage {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for WrongUsage {}

@@ -241,21 +241,28 @@ impl Output {
 }
 
 /// Why the result of a command is unknown: it may or may not have run.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TransportError {
     /// No connection could be made.
+    #[error("cannot be reached: {0}")]
     Unreachable(String),
     /// The host key is unknown, or differs from the known one.
+    #[error("has a host key that is not accepted: {0}")]
     HostKey(String),
     /// The node refuses the login.
+    #[error("refuses the login: {0}")]
     Auth(String),
     /// The login works, but does not get root access: sudo is missing or refuses.
+    #[error("does not grant root access: {0}")]
     Sudo(String),
     /// The login works, but its shell is not a POSIX shell.
+    #[error("has a login shell that hapair can't use: {0}")]
     Shell(String),
     /// The connection was lost while the command ran.
+    #[error("lost the connection: {0}")]
     Dropped(String),
     /// The command was not sent: it would write to a read-only node, or could not run anywhere.
+    #[error("was not sent a command that this run may not give: {0}")]
     Refused(String),
 }
 
@@ -267,22 +274,6 @@ impl TransportError {
         matches!(self, Self::Unreachable(_) | Self::Dropped(_) | Self::HostKey(_))
     }
 }
-
-impl fmt::Display for TransportError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            TransportError::Unreachable(why) => write!(f, "cannot be reached: {why}"),
-            TransportError::HostKey(why) => write!(f, "has a host key that is not accepted: {why}"),
-            TransportError::Auth(why) => write!(f, "refuses the login: {why}"),
-            TransportError::Sudo(why) => write!(f, "does not grant root access: {why}"),
-            TransportError::Shell(why) => write!(f, "has a login shell that hapair can't use: {why}"),
-            TransportError::Dropped(why) => write!(f, "lost the connection: {why}"),
-            TransportError::Refused(why) => write!(f, "was not sent a command that this run may not give: {why}"),
-        }
-    }
-}
-
-impl std::error::Error for TransportError {}
 
 /// Receives a line; returns false to stop.
 pub type Line<'a> = dyn FnMut(&str) -> bool + Send + 'a;

@@ -1,6 +1,5 @@
 //! Waits that may take many minutes on emulated machines. A wait reports what is still missing, and Ctrl-C ends it.
 
-use std::fmt;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
@@ -14,16 +13,9 @@ const REPORT_EVERY: Duration = Duration::from_secs(30);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
 /// The error for Ctrl-C. After this error, the rehearsal only shuts the machines down.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("interrupted")]
 pub struct Interrupted;
-
-impl fmt::Display for Interrupted {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("interrupted")
-    }
-}
-
-impl std::error::Error for Interrupted {}
 
 /// A wait for one condition, with a time limit.
 #[derive(Debug)]

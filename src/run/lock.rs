@@ -28,19 +28,12 @@ impl Drop for Lock {
 }
 
 /// Another run holds the lock.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("another run holds the lock: {}; wait for it, or stop it", owner.trim())]
 pub struct Held {
     /// Process, host, start time and command of that run.
     pub owner: String,
 }
-
-impl std::fmt::Display for Held {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "another run holds the lock: {}; wait for it, or stop it", self.owner.trim())
-    }
-}
-
-impl std::error::Error for Held {}
 
 impl Lock {
     /// Takes the lock of a state folder.

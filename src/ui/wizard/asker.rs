@@ -6,16 +6,9 @@ use super::question::{Question, Reply, Values};
 use crate::ui::report::style::{Style, Tone};
 
 /// Ctrl-C, or the terminal was closed: nothing was changed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("interrupted; nothing was changed")]
 pub struct Interrupted;
-
-impl std::fmt::Display for Interrupted {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("interrupted; nothing was changed")
-    }
-}
-
-impl std::error::Error for Interrupted {}
 
 /// Asks one question at a time, and shows messages in between.
 pub trait Asker {

@@ -16,18 +16,9 @@ pub(super) const READ: &str = "read";
 const PRUNE: &str = "prune";
 
 /// The error of a prune that has yielded, with the kind of work that it yielded to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("a backup, restore, verify or copy is running, or old backups are being removed already; try again later")]
 pub(super) struct Busy(pub(super) &'static str);
-
-impl std::fmt::Display for Busy {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(
-            "a backup, restore, verify or copy is running, or old backups are being removed already; try again later",
-        )
-    }
-}
-
-impl std::error::Error for Busy {}
 
 fn lock(name: &str, how: FlockOperation) -> std::io::Result<File> {
     std::fs::create_dir_all(RUN)?;
