@@ -303,14 +303,8 @@ fn timer(at: At, unit: &str, seconds: u64, back: &[&str]) -> DrillCommand {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::answers::load::{Secrets, text};
+    use crate::diagnosis::status::tests::answers;
     use crate::node::Effect;
-
-    pub(super) fn answers() -> Answers {
-        let file = include_str!("../../tests/examples/tutorial.yaml");
-        let here = std::path::Path::new("pair.yaml");
-        text(file, here, here, &|_| None, Secrets::Leave).unwrap().answers
-    }
 
     fn orders(part: Part) -> Vec<DrillCommand> {
         let answers = answers();

@@ -87,6 +87,30 @@ pub struct MachineSpec {
     pub scratch: PathBuf,
 }
 
+#[cfg(test)]
+impl MachineSpec {
+    pub(super) fn sample(cluster: [&str; 2], second: [&str; 2]) -> Self {
+        Self {
+            names: ["node1".into(), "node2".into()],
+            release: "bookworm".into(),
+            cluster: cluster.map(Into::into),
+            second: second.map(Into::into),
+            data_mib: 256,
+            leave_free: false,
+            discards: false,
+            hypervisor: HypervisorKind::Xen,
+            sbd: false,
+            watchdog: false,
+            guests_mib: 0,
+            saved: None,
+            preinstalled: Vec::new(),
+            offered: Vec::new(),
+            cache: "/nowhere".into(),
+            scratch: "/nowhere".into(),
+        }
+    }
+}
+
 /// What SBD needs: the names of the devices on the machines.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Sbd {

@@ -1,13 +1,10 @@
 use super::*;
-use crate::answers::load::{Secrets, text};
+use crate::diagnosis::status::tests::answers;
 use crate::run::outcome::{ExecutedCommand, Part, Pause};
 use crate::run::setup::GlobalOptions;
 
 fn setup() -> Setup {
-    let file = include_str!("../../../tests/examples/tutorial.yaml");
-    let here = Path::new("pair.yaml");
-    let answers = text(file, here, here, &|_| None, Secrets::Leave).unwrap().answers;
-    Setup::new(answers, GlobalOptions { state_dir: Some("/nowhere".into()), ..GlobalOptions::default() }).unwrap()
+    Setup::new(answers(), GlobalOptions { state_dir: Some("/nowhere".into()), ..GlobalOptions::default() }).unwrap()
 }
 
 fn head() -> Head {

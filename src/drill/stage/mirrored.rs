@@ -80,8 +80,8 @@ fn ban(on: At, id: &str, from: &str) -> DrillCommand {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::answers;
     use super::*;
+    use crate::diagnosis::status::tests::answers;
 
     #[test]
     fn power_is_cut_where_the_phase_is_seen_and_the_other_node_starts_the_migration() {

@@ -126,28 +126,10 @@ fn machine_id() -> Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::path::PathBuf;
 
     #[test]
     fn each_machine_has_its_own_addresses() {
-        let spec = MachineSpec {
-            names: ["alpha".into(), "beta".into()],
-            release: "bookworm".into(),
-            cluster: ["10.77.0.1".into(), "10.77.0.2".into()],
-            second: ["10.78.0.1".into(), "10.78.0.2".into()],
-            data_mib: 512,
-            leave_free: false,
-            discards: false,
-            hypervisor: crate::answers::HypervisorKind::Xen,
-            sbd: false,
-            watchdog: false,
-            guests_mib: 0,
-            saved: None,
-            preinstalled: Vec::new(),
-            offered: Vec::new(),
-            cache: PathBuf::new(),
-            scratch: PathBuf::new(),
-        };
+        let spec = MachineSpec::sample(["10.77.0.1", "10.77.0.2"], ["10.78.0.1", "10.78.0.2"]);
         let text = interfaces(&spec, Machine::Second);
         assert!(text.contains("auto ens4\niface ens4 inet static\n    address 10.77.0.2/24\n"), "{text}");
         assert!(text.contains("auto ens6\niface ens6 inet static\n    address 10.78.0.2/24\n"), "{text}");

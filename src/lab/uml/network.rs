@@ -182,32 +182,11 @@ fn free_network(spec: &MachineSpec) -> Result<&'static str> {
 mod tests {
     use super::*;
 
-    fn spec(cluster: [&str; 2], second: [&str; 2]) -> MachineSpec {
-        MachineSpec {
-            names: ["node1".into(), "node2".into()],
-            release: "bookworm".into(),
-            cluster: cluster.map(Into::into),
-            second: second.map(Into::into),
-            data_mib: 256,
-            leave_free: false,
-            discards: false,
-            hypervisor: crate::answers::HypervisorKind::Xen,
-            sbd: false,
-            watchdog: false,
-            guests_mib: 0,
-            saved: None,
-            preinstalled: Vec::new(),
-            offered: Vec::new(),
-            cache: "/nowhere".into(),
-            scratch: "/nowhere".into(),
-        }
-    }
-
     #[test]
     fn the_third_network_differs_from_those_of_the_pair() {
-        let usual = spec(["10.0.0.1", "10.0.0.2"], ["10.0.1.1", "10.0.1.2"]);
+        let usual = MachineSpec::sample(["10.0.0.1", "10.0.0.2"], ["10.0.1.1", "10.0.1.2"]);
         assert_eq!(free_network(&usual).unwrap(), "198.18.77");
-        let odd = spec(["198.18.77.1", "198.18.77.2"], ["198.18.78.1", "198.18.78.2"]);
+        let odd = MachineSpec::sample(["198.18.77.1", "198.18.77.2"], ["198.18.78.1", "198.18.78.2"]);
         assert_eq!(free_network(&odd).unwrap(), "198.18.79");
     }
 

@@ -1,15 +1,9 @@
 use super::*;
-use crate::answers::load::{Secrets, text};
 use crate::diagnosis::status::ClusterStatus;
 use crate::diagnosis::status::node::{NodeStatus, reads};
+use crate::diagnosis::status::tests::answers;
 use crate::node::Output;
 use crate::pair::cluster::ClusterView;
-
-fn answers() -> Answers {
-    let file = include_str!("../../../../tests/examples/tutorial.yaml");
-    let here = std::path::Path::new("pair.yaml");
-    text(file, here, here, &|_| None, Secrets::Leave).unwrap().answers
-}
 
 /// A node's view of the cluster: the VM's role and node, which node is unclean, and what brought the VM up where and when.
 fn view(role: &str, on: Option<&str>, unclean: Option<&str>, history: &[(&str, &str, &str)]) -> ClusterView {
