@@ -1,5 +1,5 @@
 id: addresses
-title: Give the network cards their static addresses, one node after the other
+title: Give the network interfaces static addresses, one node after the other
 section: Network configuration
 why: |
   DRBD and Corosync are bound to their addresses, so a new address from DHCP would disconnect the nodes from each other.
@@ -10,14 +10,14 @@ why: |
 tutorial: |
   The page begins with machines whose addresses are already configured.
 warnings:
-  - A card that had its address from DHCP is down for some seconds, and your own sessions through it end if the address changes.
+  - A network interface that had its address from DHCP is down for some seconds, and your own sessions through it end if the address changes.
 trouble:
   - "`the address is in use`: another machine already has that address. Choose an address outside the range of the DHCP server."
   - "`no new connection confirmed it`: that node's `ssh` in the answers must name an address that this machine can reach after the change."
 verify: "`ip address show` lists the address without the word `dynamic`, after a reboot too"
 when: { interfaces: set }
 on: in-turn
-takes: up to a minute for each card
+takes: up to a minute for each network interface
 actions:
   - file:
       path: /usr/local/sbin/hapair-bridge

@@ -64,7 +64,11 @@ impl Reader<'_> {
                 self.texts(section, key, net::interface).into_iter().map(|got| got.value).collect();
             let is_valid = (2..=8).contains(&cards.len());
             if section.has(key) && !is_valid {
-                self.problem(section.place(key), section.path_of(key), "a bond has 2 to 8 cards, such as [eno1, eno2]");
+                self.problem(
+                    section.place(key),
+                    section.path_of(key),
+                    "a bond has 2 to 8 network interfaces, such as [eno1, eno2]",
+                );
             }
             is_valid.then_some(cards)
         });
@@ -83,7 +87,7 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
             if let Some(twice) = [name].into_iter().chain(cards).find(|it| !taken.insert(it)) {
                 found.insert(
                     format!("bonds[{index}].name"),
-                    format!("{twice} is named twice among the bonds, their cards and the bridges"),
+                    format!("{twice} is named twice among the bonds, their members and the bridges"),
                 );
             }
             if let Some(n) = answers.networks.iter().position(|it| cards.contains(&it.on_nodes()[node].interface)) {

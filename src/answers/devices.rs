@@ -148,7 +148,7 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
             if vm.definition().is_some() {
                 report(&key, "can't be combined with `definition`, which has the guest's devices; delete this line");
             } else if vm.interfaces()[..place].iter().any(|other| other.pci_bus == card.pci_bus) {
-                report(&key, "is the bus of another card; give each its own");
+                report(&key, "is the bus of another network interface; give each its own");
             }
             of_kvm.push(key);
         }

@@ -44,14 +44,18 @@ impl Reader<'_> {
             let (Some(name), Some(cidr)) = (name, cidr) else { continue };
             let (address, prefix) = cidr.value;
             if all.iter().any(|other| other.interface == name.value) {
-                self.refuse(&name, format!("{} is listed twice; hapair gives a card one address", name.value));
+                self.refuse(
+                    &name,
+                    format!("{} is listed twice; hapair gives a network interface one address", name.value),
+                );
             }
             if all.iter().chain(taken).any(|other| other.address == address) {
                 self.refuse(&cidr, format!("{address} is listed twice; each address must be unique"));
             } else if let Some(other) =
                 all.iter().find(|it| net::is_within(address, (it.address, it.prefix.min(prefix))))
             {
-                let message = format!("is in the network of {}; give each card a network of its own", other.interface);
+                let message =
+                    format!("is in the network of {}; give each interface a network of its own", other.interface);
                 self.refuse(&cidr, message);
             }
             match &gateway {

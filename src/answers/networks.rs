@@ -98,7 +98,7 @@ fn conflict<'a>(new: &'a Network, earlier: impl Iterator<Item = &'a Network>) ->
         } else if other.port() == port {
             Some(("interface", format!("{port} belongs to {} already; add a `vlan`, or use that bridge", other.bridge)))
         } else if other.bridge == new.interface || other.interface == new.bridge {
-            Some(("interface", "a bridge can't be on another bridge; name a network card or a bond".to_owned()))
+            Some(("interface", "a bridge can't be on another bridge; name a network interface or a bond".to_owned()))
         } else {
             None
         }

@@ -217,7 +217,7 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
         }
         let Some((address, _)) = cloud.address else { continue };
         if vm.interfaces().is_empty() {
-            report("cloud_init.address", "needs a network card; add a `bridge`".to_owned());
+            report("cloud_init.address", "needs a network interface; add a `bridge`".to_owned());
         }
         if let Some(owner) = owners.insert(address.to_string(), vm.name.clone()) {
             report("cloud_init.address", format!("{address} is the address of {owner}; choose a free one"));

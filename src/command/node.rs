@@ -145,8 +145,9 @@ impl<'a> Preconditions<'a> {
         if status.witness.as_ref().is_none_or(|witness| witness.nodes[at.peer()] != Some(Connection::Disconnected)) {
             return Ok(());
         }
-        let what =
-            format!("{peer} lacks the witness's vote: if {name} then lost its power, {peer} could not take over");
+        let what = format!(
+            "{peer} lacks the witness's vote: if {name} then lost its power, its VMs could not fail over to {peer}"
+        );
         match request {
             NodeOperation::Reboot => Err(refusal(what)),
             NodeOperation::Drain => self.require(WITNESS, &[what], &format!("{name} must stay up")),
@@ -169,7 +170,7 @@ impl<'a> Preconditions<'a> {
         }
         if let Some(node) = view.node(peer).filter(|node| node.standby || node.maintenance) {
             let next = if node.standby { format!("hapair node resume {peer}") } else { SEE_STATUS.to_owned() };
-            return Err(refused(None, format!("{peer} can't take over: it is in {}", node.state_label()), &next));
+            return Err(refused(None, format!("{peer} can't run the VMs: it is in {}", node.state_label()), &next));
         }
         for mirror in self.mirrors() {
             let disk = mirror.on(at.peer()).map_or(DiskState::NotUp, Replica::disk);

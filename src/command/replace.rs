@@ -359,6 +359,6 @@ fn try_a_vm(setup: &Setup, at: At, options: &Options<'_>) -> Result<u8> {
             code => return Ok(code),
         }
     }
-    print_message(&format!("{} has run on {name}, which can take over again.", smallest.name));
+    print_message(&format!("{} has run on {name}, so VMs can fail over to that node again.", smallest.name));
     Ok(exit::DONE)
 }

@@ -378,14 +378,14 @@ fn fencing(answers: &Answers, view: Option<&ClusterView>, proved: Vec<FencingTes
     Fencing {
         method: if answers.is_single() { "none" } else { method.name() },
         last_level: method.has_manual_level().then(|| {
-            "manual: if every device fails, nothing is taken over from a lost node until you confirm that it is off. Do so only when you have SEEN that it is off, with `hapair recover alone SURVIVOR` (if it is still running, both nodes write to the same disks and the data is destroyed)".to_owned()
+            "manual: if every device fails, the VMs of a lost node don't fail over until you confirm that it is off. Do so only when you have SEEN that it is off, with `hapair recover alone SURVIVOR` (if it is still running, both nodes write to the same disks and the data is destroyed)".to_owned()
         }),
         enabled: view.map(|view| view.fencing_enabled),
         devices,
         history: history.collect(),
         proved,
         warning: if answers.is_single() { None } else if method.uses_ssh() {
-            Some("fencing uses SSH, which can't switch off a node that is dead, hung or unplugged: nothing is taken over from such a node until you confirm that it is off".to_owned())
+            Some("fencing uses SSH, which can't switch off a node that is dead, hung or unplugged: the VMs of such a node don't fail over until you confirm that it is off".to_owned())
         } else if answers.fencing.accept_unsafe_softdog && method.needs_watchdog() {
             Some("the answers file allows softdog as the watchdog: with softdog, a node whose kernel hangs does not reset itself".to_owned())
         } else if method.relies_only_on_bmcs() {

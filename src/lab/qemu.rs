@@ -213,7 +213,7 @@ impl Lab for Qemu {
         limits.push(format!("Each machine has one processor, {} MiB of memory and one disk.", hardware::MEMORY_MIB));
         limits.push(bmc::LIMIT.to_owned());
         limits.push(
-            "A power cut loses only what the machine itself hadn't written yet: no disk cache is lost with it."
+            "A power failure loses only what the machine itself hadn't written yet: no disk cache is lost with it."
                 .to_owned(),
         );
         limits

@@ -79,7 +79,7 @@ pub fn outages(
         times.add(&format!("proof: {}", absence.title()), began);
     }
     let began = Instant::now();
-    guest.verify_during(stage, "the power cut of both nodes", Some(true), proof::prove_power_failure)?;
-    times.add("proof: power cut of both", began);
+    guest.verify_during(stage, "the power failure of both nodes", Some(true), proof::prove_power_failure)?;
+    times.add("proof: power failure of both", began);
     Ok(())
 }

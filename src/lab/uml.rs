@@ -300,7 +300,7 @@ impl Lab for Uml {
             "Their kernel is the package user-mode-linux of their release, not the kernel that a server of that release runs, and they have no boot loader.".to_owned(),
             "Starting a process takes about twenty times as long as on real hardware; these times say nothing about a real pair.".to_owned(),
             bmc::LIMIT.to_owned(),
-            "A power cut loses only what the machine itself hadn't written yet: no disk cache is lost with it.".to_owned(),
+            "A power failure loses only what the machine itself hadn't written yet: no disk cache is lost with it.".to_owned(),
         ]
     }
 

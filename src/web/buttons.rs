@@ -35,8 +35,8 @@ pub(super) const BUTTONS: &[Button] = &[
     of_one("vm-grow", "Grow disk", "vm grow"),
     of_one("vm-disk-add", "Add disk", "vm disk add"),
     Button { given: &["name", "number"], ..of_one("vm-disk-remove", "Delete disk", "vm disk remove") },
-    of_one("vm-nic-add", "Add network card", "vm nic add"),
-    Button { given: &["name", "card"], ..of_one("vm-nic-remove", "Remove network card", "vm nic remove") },
+    of_one("vm-nic-add", "Add network interface", "vm nic add"),
+    Button { given: &["name", "card"], ..of_one("vm-nic-remove", "Remove network interface", "vm nic remove") },
     of_one("vm-clone", "Clone", "vm clone"),
     Button {
         usual: "memory vcpus bridge prefer shutdown-timeout cd eject",

@@ -31,4 +31,4 @@ actions:
     if: vms
     action:
       node-wait: { for: resources, node: "{{ peer }}", resources: "{{ vms }}", limit: 900 }
-summary: "{{ node }} is in standby. Nothing can take over from {{ peer }} until you run `hapair node resume {{ node }}`."
+summary: "{{ node }} is in standby. The VMs of {{ peer }} can't fail over until you run `hapair node resume {{ node }}`."

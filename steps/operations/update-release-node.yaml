@@ -38,7 +38,7 @@ actions:
     script: { title: stop the cluster on this node, files: [cluster_off.sh], timeout: 3600 }
   - on: "{{ node }}"
     if: upgrades
-    script: { title: keep the names of the network cards, files: [pin_names.sh] }
+    script: { title: keep the names of the network interfaces, files: [pin_names.sh] }
   - on: "{{ node }}"
     if: upgrades
     script:

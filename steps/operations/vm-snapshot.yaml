@@ -22,7 +22,7 @@ actions:
     script:
       title: >-
         snapshot {{ group }}/{{ vm }}+{{ label }} on
-        {{ node }}{% if disconnects %}, which is disconnected and can't take over meanwhile{% endif %}
+        {{ node }}{% if disconnects %}, which is disconnected meanwhile, so the VM can't fail over to it{% endif %}
       files: [device.sh, pause.sh, snapshot.sh]
       args: ["{{ group }}", "{{ mirror }}", "{% if disconnects %}disconnect{% elif pauses %}pause{% endif %}"]
       more_args: volumes

@@ -62,7 +62,7 @@ fn two_fresh_machines_become_a_pair_though_the_installer_is_killed() {
         TO_THE_END[0],
         "proof: the guest was restarted after the loss of its node, and has every record that it synced",
         TO_THE_END[1],
-        "proof: the guest was restarted after the power cut of both nodes, and has every record that it synced",
+        "proof: the guest was restarted after the power failure of both nodes, and has every record that it synced",
     ];
     let proofs =
         [&[FRESH, KILLED, "2 of 2 places", NO_SECRET][..], &A_MIRROR_FOR_EACH_VM, &A_PAIR, &outages, &TO_THE_END[2..]];

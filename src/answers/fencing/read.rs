@@ -39,7 +39,7 @@ fn misplaced(method: &str, place: Place) -> Option<&'static str> {
             "can only be the last of several levels: it only waits until the node has reset itself, and so never fails",
         ),
         ("manual", Place::Top) => Some(
-            "can't be the only method: nothing would be taken over until you confirm that the lost node is off; use another \
+            "can't be the only method: no VM would fail over until you confirm that the lost node is off; use another \
              method, or make manual the last of several `levels`",
         ),
         ("manual", Place::Level) => Some(

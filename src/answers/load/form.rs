@@ -122,7 +122,7 @@ forms! {
     SERVER: "an IPv4 address", Pattern("^[0-9]{1,3}(\\.[0-9]{1,3}){3}$"), net::server;
     BRIDGE: "`none` or a bridge", Pattern("^[A-Za-z0-9_][A-Za-z0-9._-]{0,14}$"), value::bridge;
     NEW_BRIDGE: "a name for a bridge", Pattern("^[A-Za-z0-9_][A-Za-z0-9_-]{0,14}$"), net::new_bridge;
-    INTERFACE: "a network card or a bond", Pattern("^[A-Za-z0-9_][A-Za-z0-9._-]{0,14}$"), net::interface;
+    INTERFACE: "a network interface or a bond", Pattern("^[A-Za-z0-9_][A-Za-z0-9._-]{0,14}$"), net::interface;
     NEW_BOND: "a name for a bond", Pattern("^[A-Za-z0-9_][A-Za-z0-9_-]{0,14}$"), net::new_bridge;
     BOND_MODE: "`active-backup` or `lacp`", OneOf(&["active-backup", "lacp"]), |text| BOND_MODE.choice(text);
     VLAN: "a VLAN", Integer(1, 4094), net::vlan;

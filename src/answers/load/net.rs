@@ -217,7 +217,10 @@ pub(crate) fn interface(text: &str) -> Result<String, String> {
     {
         return Ok(text.to_owned());
     }
-    Err(format!("{} is not a network card or a bond; write a name that `ip link` shows, such as eno1", quote(text)))
+    Err(format!(
+        "{} is not a network interface or a bond; write a name that `ip link` shows, such as eno1",
+        quote(text)
+    ))
 }
 
 /// Validates the name of a new bridge. Dots are refused, because ifupdown treats a name with a dot as a VLAN.

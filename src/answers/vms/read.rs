@@ -56,7 +56,7 @@ impl Reader<'_> {
         let Value::Scalar(text) = &entry.value.value else { return };
         let Ok(mac) = value::mac(text) else { return };
         if let Some(first) = macs.get(&mac) {
-            let message = format!("is the same as {first}; give each network card its own address");
+            let message = format!("is the same as {first}; give each network interface its own address");
             self.problem(entry.at, section.path_of("mac"), message);
         }
         macs.entry(mac).or_insert_with(|| section.path_of("mac"));
@@ -110,7 +110,12 @@ impl Reader<'_> {
             self.disk(section, "disk").map(|disk| vec![disk])
         };
         let interfaces = if section.has("interfaces") {
-            self.exclude(section, "interfaces", &["bridge", "mac"], ", which lists every network card; move it there");
+            self.exclude(
+                section,
+                "interfaces",
+                &["bridge", "mac"],
+                ", which lists every network interface; move it there",
+            );
             self.interfaces(section, macs)
         } else {
             self.interface(section)
@@ -201,7 +206,7 @@ impl Reader<'_> {
             self.check_unique_mac(interface, macs);
             let bridge = self.read(interface, "bridge", value::bridge);
             if let Some(got @ Located { value: None, .. }) = &bridge {
-                self.refuse(got, "a network card needs a bridge; to have no card, delete this item");
+                self.refuse(got, "a network interface needs a bridge; to have no interface, delete this item");
             }
             let mac = self.take(interface, "mac", value::mac);
             let pci_bus = self.take(interface, "pci_bus", value::pci_bus);

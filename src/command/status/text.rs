@@ -291,7 +291,7 @@ pub(super) fn of_loss(loss: &Loss, other: &Loss) -> String {
     let what = match (starting.as_str(), stuck.join(", ").as_str()) {
         ("", "") => format!("no VM is affected{but}"),
         (starting, "") => format!("{starting} would start on {left}{but}"),
-        ("", stuck) => format!("{left} can't safely take over {stuck}:"),
+        ("", stuck) => format!("{stuck} can't safely start on {left}:"),
         (starting, stuck) => format!("{starting} would start on {left}, but not {stuck}:"),
     };
     format!("if {gone} is lost: {what}")

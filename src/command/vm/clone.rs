@@ -88,7 +88,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
         format!("{new} runs. If {name} has a fixed address inside the guest, so has its clone: change that now.")
     } else {
         format!(
-            "{new} runs, without a network card. Check its addresses with `hapair vm console {new}`, then: hapair vm nic add {new} BRIDGE"
+            "{new} runs, without a network interface. Check its addresses with `hapair vm console {new}`, then: hapair vm nic add {new} BRIDGE"
         )
     };
     runner.execute(&session, Operation { edit: Some(Edit::Before(&next)), ..Operation::new(plan, Some(summary)) })

@@ -156,7 +156,10 @@ fn interface_key(text: &str, vm: usize, key: &str, value: &str) -> Result<String
     }
     if has_card(1) || value == "none" {
         let next = "use hapair vm nic add and hapair vm nic remove";
-        return Err(WrongUsage(format!("--{key} {value} can only change the one network card of a VM; {next}")).into());
+        return Err(WrongUsage(format!(
+            "--{key} {value} can't remove a network interface or choose among several; {next}"
+        ))
+        .into());
     }
     Ok(format!("interfaces[0].{key}"))
 }

@@ -141,8 +141,8 @@ impl Request<'_> {
     fn add_last_interface(&self, next: &Setup, live: Option<&LiveDefinition>) -> Result<u8> {
         let id = self.id()?;
         let macs = next.answers.vm(&self.vm.name).map(|vm| vm_macs(&next.answers, vm, &id)).unwrap_or_default();
-        let mac = macs.last().context("the answers lack the new card")?;
-        self.add(next, live, &format!("card {} ({mac})", macs.len()), |_| Device::Interface(mac.clone()))
+        let mac = macs.last().context("the answers lack the new network interface")?;
+        self.add(next, live, &format!("network interface {} ({mac})", macs.len()), |_| Device::Interface(mac.clone()))
     }
 
     /// Adds a device. `device` builds it from the VM's DRBD minor number.
@@ -214,17 +214,25 @@ impl Request<'_> {
         let id = self.id()?;
         let macs = vm_macs(&setup.answers, vm, &id);
         let is_meant = |place: &usize| which == (place + 1).to_string() || which.eq_ignore_ascii_case(&macs[*place]);
-        let missing =
-            || WrongUsage(format!("{name} has no card {which}; `hapair vm show {name}` lists its cards; {REMOVED}"));
+        let missing = || {
+            WrongUsage(format!(
+                "{name} has no network interface {which}; `hapair vm show {name}` lists its interfaces; {REMOVED}"
+            ))
+        };
         let place = (0..macs.len()).find(is_meant).ok_or_else(missing)?;
         if let Some(own) = vm.definition().filter(|_| place + 1 < macs.len()) {
-            let what = format!("the later cards of {name} would take the places of the earlier ones in {}", own.path);
-            return Err(refused(None, what, "delete this card there and in the answers, and run hapair install").into());
+            let what = format!(
+                "the later network interfaces of {name} would take the places of the earlier ones in {}",
+                own.path
+            );
+            return Err(
+                refused(None, what, "delete this interface there and in the answers, and run hapair install").into()
+            );
         }
         let next = setup.edited(&entry.without_interface(place, &id)?, None)?;
         let runner = Runner::begin(&next, &self.command(), options)?;
         let (session, mut plan) = definition::plan(&runner, name, Subject::Existing)?;
-        let what = format!("card {} ({} on {})", place + 1, macs[place], vm.interfaces()[place].bridge);
+        let what = format!("network interface {} ({} on {})", place + 1, macs[place], vm.interfaces()[place].bridge);
         let summary = if can_hotplug(&next.answers) {
             plan.steps.splice(..0, self.detach(&what, &Device::Interface(macs[place].clone()))?);
             format!("{name} no longer has its {what}.")

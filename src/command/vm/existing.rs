@@ -70,7 +70,7 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     };
     if file.descriptor().is_some() {
         let unread =
-            |why: &String| print_message(&format!("warning: {}: {why}; only its disk is taken over", origin.path));
+            |why: &String| print_message(&format!("warning: {}: {why}; only its disk is imported", origin.path));
         let Ok(mut described) = ovf::describe(&text).inspect_err(unread) else { return Ok(None) };
         let disks =
             ovf::disks(&text).map_err(|why| refuse(vm, format!("{}: {why}", origin.path), "export it again"))?;
@@ -79,7 +79,7 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
         if given.iter().any(|(key, _)| *key == "bridge") {
             described.interfaces.resize(described.interfaces.len().max(1), (None, None));
         } else if !described.interfaces.is_empty() {
-            described.changes.push("without --bridge, it gets none of its network cards".to_owned());
+            described.changes.push("without --bridge, it gets none of its network interfaces".to_owned());
             described.interfaces.clear();
         }
         let own = keys(vm, &described, machine, None, given)?;
@@ -119,7 +119,7 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
             variables = Some(path);
         } else {
             print_message(&format!(
-                "warning: {path} can't be taken over: it is missing, or belongs to a firmware of another size. {} begins without boot entries: if it does not start, choose its boot file in the firmware's menu once",
+                "warning: {path} can't be imported: it is missing, or belongs to a firmware of another size. {} begins without boot entries: if it does not start, choose its boot file in the firmware's menu once",
                 vm.name
             ));
         }
@@ -165,9 +165,9 @@ fn known_hardware(
         let (old, new) = if gets_secure_boot { ("off", "on") } else { ("on", "off") };
         changes.push(format!("Secure Boot was {old}, and will be {new}: here, only Windows under KVM has it"));
     }
-    changes.push("its disk controllers and network cards are replaced by the pair's, and its disks get other names in /dev/disk/by-id".to_owned());
+    changes.push("its disk controllers and network interfaces are replaced by the pair's, and its disks get other names in /dev/disk/by-id".to_owned());
     changes.extend(
-        has_tpm.then(|| "what its TPM holds is not taken over: have BitLocker's recovery key at hand".to_owned()),
+        has_tpm.then(|| "the contents of its TPM are not imported: have BitLocker's recovery key at hand".to_owned()),
     );
     for change in changes {
         print_message(&format!("{}: {change}", vm.name));
@@ -248,7 +248,7 @@ fn keys(
         // If some interfaces lack a bridge, --bridge applies only to those, and the others stay on their networks.
         let bridge = bridge.as_deref();
         let Some(bridge) = (if unbridged { bridge.or(own("bridge")) } else { own("bridge").or(bridge) }) else {
-            let what = format!("its network card {} is not connected to a bridge", number + 1);
+            let what = format!("its network interface {} is not connected to a bridge", number + 1);
             return Err(refuse(vm, what, "name a bridge that exists on both nodes: --bridge br0, or --bridge none"));
         };
         add(&format!("interfaces[{number}].bridge"), bridge.to_owned());
@@ -285,7 +285,7 @@ mod tests {
             let keys = keys(&vm, &guest, "node2", Some("/srv/VARS.fd"), given).map_err(|error| format!("{error:#}"))?;
             Ok::<_, String>(keys.into_iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" "))
         };
-        assert!(of(&[]).is_err_and(|why| why.contains("network card 1 is not connected to a bridge")));
+        assert!(of(&[]).is_err_and(|why| why.contains("network interface 1 is not connected to a bridge")));
         let given = [("bridge", "br0"), ("memory", "8G")].map(|(key, value)| (key.to_owned(), value.to_owned()));
         assert_eq!(
             of(&given).expect("keys"),

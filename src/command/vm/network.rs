@@ -38,7 +38,7 @@ pub(super) fn warning(answers: &Answers, vm: &Vm) -> Option<String> {
     let (name, bridge) = (&vm.name, bridges(answers).first().copied().unwrap_or("NAME"));
     (vm.interfaces().is_empty() && vm.config().is_none()).then(|| {
         format!(
-            "warning: {name} has no network card, since no --bridge was given. To give it one:\n  \
+            "warning: {name} has no network interface, since no --bridge was given. To give it one:\n  \
              hapair vm change {name} --bridge {bridge}\n  hapair vm restart {name}"
         )
     })

@@ -85,7 +85,7 @@ fn hardware(answers: &Answers, vm: &Vm, id: &VmId) -> Vec<Property> {
         property("disk bus", vm.devices.disk_bus.keyword(), "disk_bus", vm.devices.disk_bus),
         property("CDs", cds.join(", "), "cds", &cds),
         property("network", network, "interfaces", cards),
-        property("card model", vm.devices.nic_model.keyword(), "nic_model", vm.devices.nic_model),
+        property("NIC model", vm.devices.nic_model.keyword(), "nic_model", vm.devices.nic_model),
     ]
 }
 

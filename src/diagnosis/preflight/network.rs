@@ -27,7 +27,7 @@ pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 let own: Vec<String> =
                     facts.links.iter().flat_map(|link| &link.addresses).map(|own| own.address.to_string()).collect();
                 let what = format!("no interface has the address {address} (`{key}`); the node has {}", listed(&own));
-                let next = "correct the address in the answers file, or let hapair set it: add the card to `interfaces` of this node";
+                let next = "correct the address in the answers file, or let hapair set it: add the network interface to `interfaces` of this node";
                 found.push(Finding::error("address", Some(name), what, next));
                 continue;
             };
@@ -119,7 +119,8 @@ pub(super) fn ports(e: &Evidence<'_>, found: &mut Vec<Finding>) {
             let mut there = talk.ports.iter().filter(|(_, other, _)| other == address);
             if there.clone().count() > 1 && there.all(|(.., result)| result == "unreachable") {
                 let what = format!("there is no route to {to} ({address}), on any port");
-                let next = "check the cable between the two, and that it is in the cards with these addresses";
+                let next =
+                    "check the cable between the two, and that it connects the network interfaces with these addresses";
                 found.extend(cut_off.insert(address).then(|| Finding::error("port", Some(e.name(from)), what, next)));
                 continue;
             }

@@ -35,7 +35,7 @@ pub(super) fn preparation(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 { others }.find(|link| link.addresses.iter().any(|own| own.is_same_network(wanted.address)))
             {
                 let what = format!("{} for {} is in the network of {}", wanted.cidr(), wanted.interface, link.name);
-                found.push(Finding::error("address", name, what, "give each card a network of its own"));
+                found.push(Finding::error("address", name, what, "give each interface a network of its own"));
             }
             let is_route = facts.links.iter().any(|link| link.name == wanted.interface && link.default_route);
             if is_route && wanted.gateway.is_none() {

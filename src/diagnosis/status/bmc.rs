@@ -13,7 +13,7 @@ pub(super) fn problems(seen: CheckContext<'_>) -> Vec<Problem> {
             let found = seen.node(at.peer())?.notes.get(&format!("bmc-certificate-{}", bmc.fingerprint()?))?;
             let (name, peer) = (seen.names[at], seen.names[at.peer()]);
             let what = format!(
-                "the BMC of {name} has another certificate than the answers name, so {peer} can't use it to switch {name} off and take over"
+                "the BMC of {name} has another certificate than the answers name, so {peer} can't use it to switch {name} off for a failover"
             );
             let edit = format!("in the answers, set `{FINGERPRINT}: {found}` for the BMC of {name}");
             let risk = "unless you have renewed the certificate or updated the BMC, another machine may be posing as the BMC, \

@@ -12,7 +12,7 @@ use crate::pair::cluster::{ClusterView, ResourceView};
 use crate::pair::drbd::mirror::{HANDLER_BAN, Mirror};
 
 const NEW_KEY: &str = "none for the VMs, which keep running: both nodes get new keys, and for that minute the cluster is in \
-                       maintenance mode and takes nothing over";
+                       maintenance mode and nothing fails over";
 
 /// All problems that these checks find; empty if the pair is healthy.
 pub(super) fn all(seen: CheckContext<'_>) -> Vec<Problem> {
@@ -33,7 +33,7 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<Problem> {
             check_handler_bans(seen, view, &mut found);
         }
         None if seen.reached().next().is_some() => {
-            let what = "the cluster is not running on any node, so nothing is monitored and nothing is taken over";
+            let what = "the cluster is not running on any node, so nothing is monitored and nothing fails over";
             let problem = Problem::new(Kind::ClusterDown, None, what);
             let mut problem = seen.reached().fold(problem, |problem, (name, _)| member::rejoin(seen, problem, name));
             problem.remedies.dedup();
@@ -155,7 +155,7 @@ fn check_maintenance(view: &ClusterView, found: &mut Vec<Problem>) {
     }
     if view.maintenance {
         found.push(
-            Problem::new(Kind::Maintenance, None, "the cluster is in maintenance mode: nothing is taken over").remedy(
+            Problem::new(Kind::Maintenance, None, "the cluster is in maintenance mode: nothing fails over").remedy(
                 "either node",
                 "crm_attribute -n maintenance-mode -D",
                 "the cluster takes control again and acts on the state that it finds",

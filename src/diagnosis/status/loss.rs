@@ -102,9 +102,8 @@ fn common_obstacles(seen: CheckContext<'_>, lost: At) -> Vec<String> {
     if !view.fencing_enabled {
         found.push(format!("fencing is off: nothing ensures that {gone} is really down"));
     } else if !view.fencing_devices().any(|device| answers.fencing.method.usable(&device.nodes, left)) {
-        found.push(format!(
-            "no fencing device runs on {left}: nothing is taken over until you confirm that {gone} is off"
-        ));
+        found
+            .push(format!("no fencing device runs on {left}: nothing fails over until you confirm that {gone} is off"));
     } else if matches!(answers.fencing.method, FencingMethod::Ssh) {
         found.push(format!(
             "SSH can switch {gone} off only while it still responds; otherwise you have to confirm that it is off: hapair recover alone {left}"
@@ -138,7 +137,8 @@ fn memory_short(seen: CheckContext<'_>, lost: At) -> Option<(u64, u64)> {
 /// Reports each node that would not perform a failover because its lease is not being renewed.
 pub(super) fn quorum_services(seen: CheckContext<'_>) -> Vec<Problem> {
     let stopped = |name: &str| {
-        let what = format!("hapair-quorum.service does not run on {name}, which would not take over by itself");
+        let what =
+            format!("hapair-quorum.service does not run on {name}, so VMs would not fail over to it automatically");
         Problem::new(Kind::QuorumServiceStopped, Some(name), what)
             .diagnostic(name, "journalctl -b -u hapair-quorum")
             .hapair("install", "none: it starts the service")

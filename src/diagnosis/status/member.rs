@@ -84,7 +84,7 @@ fn unclean(seen: CheckContext<'_>, name: &str) -> Problem {
         ""
     };
     let mut what =
-        format!("{name} is UNCLEAN: it may still be writing, so nothing is taken over from it until it is fenced{why}");
+        format!("{name} is UNCLEAN: it may still be writing, so its VMs don't fail over until it is fenced{why}");
     // In this layout DRBD asks the cluster (templates/drbd/fencing.res), and O2CB's heartbeat goes through DRBD (templates/ocfs2/o2cb).
     if answers.storage.layout == Layout::Ocfs2 {
         let seconds = 150 * answers.timeout_factor();

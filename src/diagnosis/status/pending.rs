@@ -90,8 +90,7 @@ pub(super) fn changes(answers: &Answers, vm: &Vm, id: &VmId, live: &Domain) -> V
         let has = |part: &str| live.parts.contains(part);
         let model = ["e1000", "e1000e"].into_iter().find(|model| has(model)).unwrap_or("virtio");
         all.extend(
-            (!live.cards.is_empty())
-                .then(|| ("card model", [model, vm.devices.nic_model.keyword()].map(str::to_owned))),
+            (!live.cards.is_empty()).then(|| ("NIC model", [model, vm.devices.nic_model.keyword()].map(str::to_owned))),
         );
         all.extend(vm.devices.cd.as_ref().map(|_| ("CD drive", either([has(CD_DRIVE), true], ["no", "yes"]))));
         all.extend([
@@ -151,7 +150,7 @@ mod tests {
         };
         assert_eq!(
             pending(hardware),
-            ["disks: 1, then 1 and 3", "card model: virtio, then e1000", "disk bus: virtio, then sata"]
+            ["disks: 1, then 1 and 3", "NIC model: virtio, then e1000", "disk bus: virtio, then sata"]
         );
         assert_eq!(pending(|vm| vm.source = VmSource::Config { path: "/web.xml".to_owned() }), [""; 0]);
     }

@@ -14,7 +14,7 @@ const DRAIN_RISK: &str = "the VMs of this node move to the other node";
 const RESTART: &str = "systemctl stop pacemaker && systemctl restart corosync && systemctl start pacemaker";
 const RESTART_RISK: &str = "the cluster and SBD restart on this node; nothing else runs there, because it is in standby. If SBD can't \
                         read any disk, the watchdog may reset the node";
-const UNREAD_MESSAGE_CONSEQUENCE: &str = "if this node is fenced, it keeps running, but the other node takes over its VMs, and both write to the \
+const UNREAD_MESSAGE_CONSEQUENCE: &str = "if this node is fenced, it keeps running, but its VMs also start on the other node, and both write to the \
                          same disks";
 
 /// Problems with SBD; empty if fencing does not use SBD.

@@ -13,7 +13,7 @@ pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], capabilities: &Capabi
     let booted = &outcome.booted;
     // `move-power` cuts the power of one node after the other.
     if booted.len() > 1 && outcome.part != Part::MovePower {
-        seen.push(format!("{} both rebooted: no node was left to take over", booted.join(" and ")));
+        seen.push(format!("{} both rebooted: no node was left to fail over to", booted.join(" and ")));
     }
     let [target, other] = nodes;
     let ends = matches!(outcome.part, Part::Halt | Part::Power | Part::Panic);
@@ -21,7 +21,7 @@ pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], capabilities: &Capabi
     // which have moved to the peer.
     let took_over = outcome.served_by.contains(other) || (ends && has_moved(&outcome.story, target, other));
     if (ends || outcome.part == Part::Standby) && !took_over {
-        seen.push(format!("{other} did not take over"));
+        seen.push(format!("the failover to {other} did not happen"));
     }
     if ends && booted.contains(other) && booted.len() == 1 {
         seen.push(format!("{other} rebooted, not {target}"));
@@ -123,9 +123,9 @@ mod tests {
         };
         let over = [moment(-3.0, "node2"), moment(20.0, "stopped"), moment(180.0, "node1")];
         assert_eq!(judged(Part::Power, &over), [""; 0]);
-        assert_eq!(judged(Part::Power, &over[..2]), ["node1 did not take over"]);
-        assert_eq!(judged(Part::Power, &over[2..]), ["node1 did not take over"]);
-        assert_eq!(judged(Part::Standby, &over)[0], "node1 did not take over");
+        assert_eq!(judged(Part::Power, &over[..2]), ["the failover to node1 did not happen"]);
+        assert_eq!(judged(Part::Power, &over[2..]), ["the failover to node1 did not happen"]);
+        assert_eq!(judged(Part::Standby, &over)[0], "the failover to node1 did not happen");
     }
 
     #[test]

@@ -116,11 +116,9 @@ impl Drill<'_> {
                 if !self.watch.noticed().contains(&Kind::NodeUnclean) {
                     seen.push("`hapair status` did not ask for a confirmation by hand".to_owned());
                 }
-                seen.extend(
-                    taken.iter().map(|(what, at)| {
-                        format!("{} took over {what} without a confirmation by hand", self.name(*at))
-                    }),
-                );
+                seen.extend(taken.iter().map(|(what, at)| {
+                    format!("{what} failed over to {} without a confirmation by hand", self.name(*at))
+                }));
             }
         }
         Ok(Vec::new())

@@ -159,7 +159,7 @@ pub fn consistency(guest: &str) -> &'static str {
     match guest {
         "frozen" => "file systems frozen",
         "off" => "shut down",
-        _ => "as after a power cut",
+        _ => "as after a power failure",
     }
 }
 

@@ -119,7 +119,7 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
             return Err(refused(
                 None,
                 own_config(name),
-                "take it over with `hapair vm add --from`, or back it up from inside",
+                "import it with `hapair vm add --from`, or back it up from inside",
             )
             .into());
         }

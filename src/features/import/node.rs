@@ -53,7 +53,10 @@ fn copy(job: &Job<'_>, source: &Source, order: &JobInput) -> Result<String> {
         if !guest.card_names.is_empty()
             && let Err(why) = card_names::bind(&disks, &guest.card_names)
         {
-            remark = format!("warning: its cards may have other names now: {}", host::one_line(&format!("{why:#}")));
+            remark = format!(
+                "warning: its network interfaces may have other names now: {}",
+                host::one_line(&format!("{why:#}"))
+            );
         }
         replica.complete()?;
         let _ = remove_trackers(source, guest);

@@ -73,7 +73,7 @@ pub(crate) fn add_problems(seen: CheckContext<'_>, found: &mut Vec<Problem>) {
         let reading = match &ups.reading {
             Ok(reading) => reading,
             Err(why) => {
-                let what = format!("{name} can't read its UPS, and would not notice a power cut: {why}");
+                let what = format!("{name} can't read its UPS, and would not notice a power failure: {why}");
                 found.push(
                     Problem::new(Kind::UpsLost, Some(name), what)
                         .diagnostic("both nodes", "journalctl -n 20 -u 'nut-*'"),

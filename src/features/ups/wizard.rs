@@ -51,7 +51,7 @@ fn link(known: &QuestionContext<'_>, n: usize, is_shared: bool) -> Option<Questi
                     ));
                 }
             }
-            choices.push(choice("by its network card, with SNMP".to_owned(), "snmp", &[("driver", SNMP_DRIVER)]));
+            choices.push(choice("over the network, with SNMP".to_owned(), "snmp", &[("driver", SNMP_DRIVER)]));
             choices.push(choice("from another NUT server, such as a NAS".to_owned(), "server", &[]));
             Some(Question::choose(&note, PART, format!("How is {whose} read?"), choices))
         }

@@ -68,7 +68,7 @@ fn connection(seen: CheckContext<'_>, at: At) -> Option<Connection> {
 
 /// Describes what a node does when it loses quorum.
 fn without_quorum(answers: &Answers) -> &'static str {
-    if answers.fencing.method.watchdog().is_some() { "resets itself, with its VMs" } else { "takes nothing over" }
+    if answers.fencing.method.watchdog().is_some() { "resets itself, with its VMs" } else { "starts no VMs" }
 }
 
 /// Whether the service `hapair-quorum` has left this file on a node.
@@ -135,7 +135,7 @@ pub(crate) fn problems(seen: CheckContext<'_>) -> Vec<Problem> {
     if let Some(first) = apart.first() {
         let only = with(Connection::Connected).next().map(|_| *first);
         let risk = if At::BOTH.into_iter().any(|at| is_independent(seen, at)) {
-            "if a node loses its power, the other one can't take over by itself".to_owned()
+            "if a node loses its power, its VMs can't fail over automatically".to_owned()
         } else {
             format!("a node that is left alone without its vote {effect}")
         };

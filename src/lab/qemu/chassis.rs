@@ -67,7 +67,7 @@ impl Chassis {
         let Some(process) = state.running() else { return Ok(()) };
         self.monitor(process).and_then(|mut monitor| monitor.set_link(interface_name(link), up)).with_context(|| {
             let doing = if up { "plug a cable into" } else { "pull the cable out of" };
-            format!("{doing} {}'s network card", self.hardware.name)
+            format!("{doing} {}'s network interface", self.hardware.name)
         })
     }
 

@@ -246,8 +246,8 @@ fn of_interface(card: Node<'_, '_>, kind: &str, needs: &mut Vec<Need>) {
         "bridge" => needs.push(Need::Bridge(source("bridge").unwrap_or_default())),
         "network" => needs.extend(source("network").map(Need::Network)),
         "direct" => needs.extend(source("dev").map(Need::Interface)),
-        "hostdev" => needs.push(Need::NodeBound("a network card of the host".to_owned())),
-        "vhostuser" => needs.extend(source("path").map(|path| Need::File("socket of a network card", path))),
+        "hostdev" => needs.push(Need::NodeBound("a network interface of the host".to_owned())),
+        "vhostuser" => needs.extend(source("path").map(|path| Need::File("socket of a network interface", path))),
         _ => {}
     }
 }

@@ -117,7 +117,7 @@ impl FencingDelay {
 
 impl Act for FencingDelay {
     fn title(&self) -> String {
-        "give the node with more VMs a head start when both fence".to_owned()
+        "set the fencing delay, so that the node with more VMs survives when both fence".to_owned()
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {

@@ -62,7 +62,7 @@ impl NodeWait {
             Goal::Drained => format!("all resources to leave {node}"),
             Goal::Connected => "DRBD to connect".to_owned(),
             Goal::Synced => "the resync".to_owned(),
-            Goal::Ready => format!("{node} to be ready to take over"),
+            Goal::Ready => format!("{node} to be ready for a failover"),
         }
     }
 

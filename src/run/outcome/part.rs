@@ -112,7 +112,7 @@ impl Part {
             Part::Halt => "the node boots and joins the cluster, and DRBD copies what it missed",
             Part::Power => {
                 "the node boots by itself or is switched on by fencing. A kernel reset that does not flush the disks is as close \
-                 to a power cut as software gets: it does not lose what is in a disk's own cache"
+                 to a power failure as software gets: it does not lose what is in a disk's own cache"
             }
             Part::MovePower => "the node boots, and the constraints of the migration are removed",
             Part::PoolFull => {
@@ -146,11 +146,11 @@ impl Part {
             Part::Standby | Part::Halt => {
                 "everything leaves the node first, no node is fenced, and the service continues on the other node"
             }
-            Part::Power | Part::Panic => "the other node takes over once the lost one is fenced",
+            Part::Power | Part::Panic => "the VMs fail over to the other node once the lost one is fenced",
             Part::ClusterLink => "with a second link nothing happens; without one, one node fences the other",
             Part::ReplicationLink => "one side stops writing before the two copies diverge: no split brain",
-            Part::BothLinks => "one node fences the other and takes over: no split brain",
-            Part::FencingDead => "nothing is taken over without a confirmation by hand: no split brain",
+            Part::BothLinks => "one node fences the other, and the VMs fail over to it: no split brain",
+            Part::FencingDead => "nothing fails over without a confirmation by hand: no split brain",
             Part::Kill => "the cluster restarts what was killed, or fences its node",
             Part::DiskError => "the service continues with the peer's disk",
             Part::MovePower => "each VM continues on the remaining node, and only there: no split brain",

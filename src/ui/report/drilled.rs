@@ -28,7 +28,7 @@ pub fn lines(outcome: &Outcome) -> Vec<String> {
                 lines.push(format!("  rebooted: {}", outcome.booted.join(", ")));
             }
             lines.extend(outcome.fenced.iter().map(|fenced| format!("  fenced: {fenced}")));
-            lines.extend(outcome.takeover.map(|takeover| format!("  takeover: {}", takeover.describe())));
+            lines.extend(outcome.takeover.map(|takeover| format!("  failover: {}", takeover.describe())));
             lines.extend(outcome.drbd.iter().chain(&outcome.ocfs2).map(|line| format!("  {line}")));
             if let Some(seconds) = outcome.redundant_after {
                 lines.push(format!("  fully redundant again after {}", duration(seconds)));

@@ -145,8 +145,11 @@ fn cable(known: &QuestionContext<'_>) -> Option<Question> {
     let (draft, idle) = (known.draft, idle_interfaces(known.facts));
     let why = |hint: &str| (hint.to_owned(), known.step("addresses", "nodes[].interfaces").1);
     if !draft.has(SEARCH) && idle.iter().all(|cards| !cards.is_empty()) {
-        let text =
-            format!("Look for a cable between the unused cards ({} and {})?", idle[0].join(", "), idle[1].join(", "));
+        let text = format!(
+            "Look for a cable between the unused interfaces ({} and {})?",
+            idle[0].join(", "),
+            idle[1].join(", ")
+        );
         let question = Question::confirm(SEARCH, NETWORK, text, ["Yes", "No, there is none"], true);
         return Some(question.because(why("They are switched on for some seconds, and then left as they were.")));
     }
@@ -179,7 +182,7 @@ fn cable(known: &QuestionContext<'_>) -> Option<Question> {
         let (address, prefix) = net::cidr(typed)?;
         let next = Ipv4Addr::from_bits(address.to_bits().saturating_add(1));
         if !is_free(&address) {
-            return Err(format!("{address} is in a network that a machine has on another card."));
+            return Err(format!("{address} is in a network that a machine has on another interface."));
         } else if !net::is_within(next, (address, prefix)) {
             return Err(format!("{next} would not be in the same network."));
         }
@@ -230,7 +233,7 @@ impl Wizard<'_> {
                 return Ok(true);
             }
             Ok(_) => {
-                "No cable connects these cards, or IPv6 is off on them. Plug one in and look again, or go on without."
+                "No cable connects these interfaces, or IPv6 is off on them. Plug one in and look again, or go on without."
                     .to_owned()
             }
             Err(lost) => format!("A machine {lost}"),

@@ -57,7 +57,7 @@ fn second_method(known: &QuestionContext<'_>) -> Option<Question> {
                 Choice::value("the machines' watchdogs, with a NAS or a third machine as witness", ADD_WATCHDOG, "yes"),
                 Choice::value("nothing for now; `hapair witness add` sets that up later", NOTE, "none"),
             ];
-            Some(Question::choose(NOTE, PART, "What takes over when a BMC does not answer?", choices).because(why))
+            Some(Question::choose(NOTE, PART, "What fences a node when a BMC does not answer?", choices).because(why))
         }
         None | Some("none") => {
             let check = |typed: &str| match typed {
@@ -108,7 +108,7 @@ pub(super) fn timing(known: &QuestionContext<'_>) -> Option<Question> {
     };
     let choices = choices.map(|(label, value)| Choice::value(label, KEY, value)).to_vec();
     let why = "The sooner a silent machine is switched off, the sooner its VMs run again; but one that was only held up is switched off too.";
-    let question = Question::choose(KEY, "Takeover", "When does a silent machine count as lost?", choices);
+    let question = Question::choose(KEY, "Failover", "When does a silent machine count as lost?", choices);
     Some(question.because((why.to_owned(), known.step("messaging", KEY).1)))
 }
 

@@ -39,7 +39,7 @@ const HINTS: &[(&str, &str)] = &[
     ("vms[].memory", "Each machine needs enough memory for all VMs, since it may have to run them alone."),
     ("vms[].vcpus", "You can change this later; it takes a restart of the VM."),
     ("vms[].disk", "Both machines keep a copy of it. It can grow later, but never shrink."),
-    ("vms[].bridge", "Without a bridge, the VM has no network card."),
+    ("vms[].bridge", "Without a bridge, the VM has no network interface."),
     (
         "vms[].sha256",
         "The publisher lists it beside the image, often in SHA256SUMS; a damaged download is then refused.",

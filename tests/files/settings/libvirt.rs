@@ -28,7 +28,7 @@ fn whatever_a_domain_loses_is_named() {
     for (device, named) in [
         (
             "<interface type='direct'><source dev='eth1'/></interface>",
-            "card 1 loses <interface type=direct>, <source dev=eth1>",
+            "network interface 1 loses <interface type=direct>, <source dev=eth1>",
         ),
         ("<interface type='bridge' trustGuestRxFilters='yes'/>", "trustGuestRxFilters=yes"),
         ("<disk snapshot='no'><source file='/b'/><target dev='vdb'/></disk>", "its disk vdb loses <disk snapshot=no>"),

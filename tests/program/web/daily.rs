@@ -55,14 +55,16 @@ fn devices(browser: &Browser, guest: &mut Recorder) {
     const MAC: &str = "02:ff:00:00:00:02";
     let boot_id = write(guest);
     operate(browser, "Add disk", &[("size", "16M")]);
-    operate(browser, "Add network card", &[("bridge", recorder::BRIDGE), ("mac", MAC)]);
+    operate(browser, "Add network interface", &[("bridge", recorder::BRIDGE), ("mac", MAC)]);
     expect(guest, "disks", "vdb 16", true);
     expect(guest, "cards", MAC, true);
     browser.click("Delete…");
     browser.fill(&[("confirm", VM)]);
     browser.run("Delete disk");
-    browser.wait_until(r#"[document.querySelector('[aria-label="Remove card 2"]')].some((it) => it && !it.click())"#);
-    browser.run("Remove network card");
+    browser.wait_until(
+        r#"[document.querySelector('[aria-label="Remove network interface 2"]')].some((it) => it && !it.click())"#,
+    );
+    browser.run("Remove network interface");
     expect(guest, "disks", "vdb", false);
     expect(guest, "cards", MAC, false);
     assert_eq!(write(guest), boot_id);

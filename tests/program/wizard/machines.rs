@@ -46,7 +46,7 @@ fn questions(bmcs: &[[String; 3]]) -> Vec<Exchange> {
         ("Address of the BMC of node2", &one[0], "other node's BMC", &two[0]),
         ("User name for the BMC of node2", "administrator-of-node2", "16 bytes", ""),
         ("Password for the BMC of node2", "", "Type it", &two[2]),
-        ("What takes over when a BMC does not answer", "zz", NOTHING, "nothing"),
+        ("What fences a node when a BMC does not answer", "zz", NOTHING, "nothing"),
         ("The BMCs are the only way of fencing", "yes", "Type the word accept", "accept"),
         ("Which hypervisor runs", "zz", NOTHING, ""),
         ("Should hapair create a virtual machine", "zz", NOTHING, ""),

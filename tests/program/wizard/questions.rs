@@ -32,7 +32,7 @@ pub(crate) const QUESTIONS: &[Question] = &[
     ("Address of the BMC of right", "10.9.0.1\r", "other node's BMC", "10.9.0.2\r"),
     ("User name for the BMC of right", "administrator-of-right\r", "16 bytes", "\r"),
     ("Password for the BMC of right", "\r", "Type it", "geheim2\r"),
-    ("What takes over when a BMC does not answer", ZZ, NOTHING, "nothing\r"),
+    ("What fences a node when a BMC does not answer", ZZ, NOTHING, "nothing\r"),
     ("The BMCs are the only way of fencing", "yes\r", "Type the word accept", "accept\r"),
     ("Which hypervisor runs", ZZ, NOTHING, "\r"),
     ("Which bridge should hapair create", ZZ, NOTHING, "\r"),

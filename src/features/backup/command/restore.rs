@@ -221,7 +221,7 @@ impl Restore<'_> {
         }
         if self.request.bridge.is_some() {
             return Err(exit::WrongUsage(format!(
-                "--bridge is for a new VM; {name} exists, and keeps its network cards"
+                "--bridge is for a new VM; {name} exists, and keeps its network interfaces"
             ))
             .into());
         }
@@ -302,7 +302,7 @@ impl Restore<'_> {
             !self.naming(next).is_same_computer && self.request.bridge.is_none() && !description.macs.is_empty();
         if let Some(preview) = operation.preview.as_mut().filter(|_| cardless) {
             preview.push_str(&format!(
-                "\n{name} gets no network card, since {} has the same addresses; --bridge gives it one.",
+                "\n{name} gets no network interface, since {} has the same addresses; --bridge gives it one.",
                 self.saved.vm
             ));
         }

@@ -99,12 +99,14 @@ pub(super) fn add(
         keys.extend([(format!("disks[{number}].size"), size), (format!("disks[{number}].image"), "blank".to_owned())]);
     }
     let cards = if *bridges == ["none"] { &[] } else { &described.interfaces[..] };
-    let miscounted = format!("{name} has {} network cards, and --bridge names {}", cards.len(), bridges.len());
+    let miscounted = format!("{name} has {} network interfaces, and --bridge names {}", cards.len(), bridges.len());
     ensure!(bridges.len() <= 1 || bridges.len() == cards.len(), WrongUsage(miscounted));
     for (number, (own, mac)) in cards.iter().enumerate() {
         let Some(bridge) = bridges.get(number).or(bridges.first()).or(own.as_ref()) else {
-            let what = format!("{name}: its network card {} is not on a plain bridge", number + 1);
-            return Err(refused(None, what, "name a bridge of the nodes: --bridge br0, or one for each card").into());
+            let what = format!("{name}: its network interface {} is not on a plain bridge", number + 1);
+            return Err(
+                refused(None, what, "name a bridge of the nodes: --bridge br0, or one for each interface").into()
+            );
         };
         keys.push((format!("interfaces[{number}].bridge"), bridge.clone()));
         keys.extend(mac.clone().map(|mac| (format!("interfaces[{number}].mac"), mac)));

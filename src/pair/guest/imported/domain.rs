@@ -130,7 +130,7 @@ pub(super) fn describe(text: &str) -> Result<GuestDescription, String> {
         })?);
     }
     if disks.is_empty() {
-        return Err("it has no disk that can be taken over".to_owned());
+        return Err("it has no disk that can be imported".to_owned());
     }
     let os = child(domain, "os");
     let variables = os.and_then(|os| child(os, "nvram"));

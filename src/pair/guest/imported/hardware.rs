@@ -56,7 +56,7 @@ pub(super) struct NetworkInterface {
 /// The message for a network interface with [`NetworkInterface::is_unplugged`] set.
 pub(super) fn stays_unplugged(card: &str) -> String {
     format!(
-        "its card {card} stays unplugged; to plug it in, delete its <link state=\"down\"/> from the VM's definition"
+        "its network interface {card} stays unplugged; to plug it in, delete its <link state=\"down\"/> from the VM's definition"
     )
 }
 

@@ -151,7 +151,7 @@ impl Reader<'_> {
                 self.hardware.machine = format!("{family}-{major}.{minor}");
             }
             Some([major, minor]) => self.report_change(&format!(
-                "its machine type {family}-{major}.{minor} becomes the version of the nodes' QEMU; Windows may then find a new network card, \
+                "its machine type {family}-{major}.{minor} becomes the version of the nodes' QEMU; Windows may then find a new network interface, \
                  without its fixed address"
             )),
             None if ["", alias].contains(&given.as_str()) => {}
@@ -238,18 +238,18 @@ impl Reader<'_> {
             let other = own.keys().iter().find_map(|key| own.peek(key).filter(is_mac)).map(str::to_owned);
             let mac = own.take("macaddr").or(short.map(|(_, mac)| mac)).or(other);
             if model.is_none() {
-                self.report_change(&format!("its card {device} becomes an e1000"));
+                self.report_change(&format!("its network interface {device} becomes an e1000"));
             }
             let mut bridge = own.take("bridge");
             // On a bridge of the same name, a tagged interface would end up in the untagged network. Removing the
             // bridge forces the user to name one.
             if let Some(tag) = own.take("tag") {
                 let bridge = bridge.take().unwrap_or_default();
-                self.report_change(&format!("its card {device} was in VLAN {tag} of {bridge}; the pair adds no tag, so its bridge has to be in that VLAN"));
+                self.report_change(&format!("its network interface {device} was in VLAN {tag} of {bridge}; the pair adds no tag, so its bridge has to be in that VLAN"));
             }
             let slot = (number < 6).then_some(FIRST_INTERFACE_SLOT + number);
             if slot.is_none() {
-                self.report_change(&format!("its card {device} may get another name in the guest"));
+                self.report_change(&format!("its network interface {device} may get another name in the guest"));
             }
             if own.take_flag("firewall") == Some(true) {
                 self.report_change(&format!("Proxmox's firewall no longer guards {device}"));

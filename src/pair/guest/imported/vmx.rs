@@ -17,7 +17,7 @@ const BUSES: [&str; 4] = ["ide", "scsi", "sata", "nvme"];
 /// Prefixes of `guestOS` values that denote Linux without containing the word "linux".
 const LINUX: &str = "debian ubuntu centos rhel redhat fedora sles suse opensuse sjds nld oes asianux mandr coreos flatcar vmware-photon";
 
-const OTHER_NAMES: &str = "its network cards may get other names in the guest";
+const OTHER_NAMES: &str = "its network interfaces may get other names in the guest";
 
 /// Settings that need no report: VMware's bookkeeping and tools; its chipset, controllers and display, which are
 /// replaced; and values that match the pair's behaviour anyway.
@@ -193,7 +193,7 @@ fn ethernet(name: String, all: &mut Ledger, guest: &mut GuestDescription) -> Eth
     // The file does not contain the VLAN of a port group.
     if let Some(network) = take("networkname").or(take("dvs.portgroupid")) {
         let change = format!(
-            "its card {name} was in the port group \"{network}\"; its bridge has to be in that network and VLAN"
+            "its network interface {name} was in the port group \"{network}\"; its bridge has to be in that network and VLAN"
         );
         guest.changes.push(printable(&change));
     }
@@ -257,7 +257,9 @@ pub fn describe_remote(guest: &mut Candidate, text: &str) -> Result<(), String> 
     guest.definition = hardware.domain()?;
     guest.disks =
         own.disks.into_iter().map(|volume| Disk { volume, format: "vmdk".to_owned(), ..Disk::default() }).collect();
-    own.changes.push(format!("its disks become SATA disks with other names in /dev/disk/by-id, and its cards {model}"));
+    own.changes.push(format!(
+        "its disks become SATA disks with other names in /dev/disk/by-id, and its network interfaces become {model}"
+    ));
     own.changes.extend(rest.report("its", IRRELEVANT));
     guest.changes.extend(own.changes);
     Ok(())

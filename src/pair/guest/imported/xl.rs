@@ -104,7 +104,7 @@ pub(super) fn describe(text: &str) -> Result<GuestDescription, String> {
         return Err(format!("its disk {disk:?} is not a local file or device; copy it to one, and name that"));
     }
     if disks.is_empty() {
-        obstacles.push("it has no disk, so it is not the configuration of a guest that can be taken over".to_owned());
+        obstacles.push("it has no disk, so it is not the configuration of a guest that can be imported".to_owned());
         return Err(obstacles.remove(0));
     }
     let given = |card: &str, key: &str| option(card, key).filter(|value| !value.is_empty()).map(str::to_owned);
@@ -134,7 +134,7 @@ pub(super) fn require_plain_bridges(text: &str) -> Result<(), String> {
     let uses_switch = |card: &&String| option(card, "script").is_some_and(|script| script.contains("openvswitch"));
     guest.all("vif").iter().find(uses_switch).map_or(Ok(()), |card| {
         Err(format!(
-            "its card {card:?} uses Open vSwitch; delete its script, and name a plain bridge that is in its VLAN"
+            "its network interface {card:?} uses Open vSwitch; delete its script, and name a plain bridge that is in its VLAN"
         ))
     })
 }

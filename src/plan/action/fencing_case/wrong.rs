@@ -52,7 +52,7 @@ impl FencingTrial {
             }
             return wrong(format!(
                 "with the cluster link cut both nodes were switched off: {shooter} and {name} have shot each other. Either the \
-                 head start of one of them (priority-fencing-delay) is missing or too short for these machines, or the \
+                 fencing delay (priority-fencing-delay) is missing or too short for these machines, or the \
                  devices are mixed up"
             ));
         }

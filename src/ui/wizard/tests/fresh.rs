@@ -39,7 +39,7 @@ fn leases_a_bare_cable_and_a_volume_group_lead_to_complete_answers() {
         ("nodes[0].interfaces", Wrong("10.1.0.2", "is in use")),
         ("nodes[0].interfaces", Say("10.1.0.10")),
         ("@lease:1:enp1s0", Say("the same")),
-        ("@cable_address", Wrong("10.1.0.77/30", "on another card")),
+        ("@cable_address", Wrong("10.1.0.77/30", "on another interface")),
         ("nodes[0].device", Wrong("volume group full", "take all of it")),
     ];
     let (answers, _, person) = answers(&own, &[]);

@@ -72,7 +72,10 @@ fn owner(element: Node<'_, '_>) -> String {
     match device.tag_name().name() {
         "disk" => format!("its disk {}", attribute(device, "target", "dev").unwrap_or("?")),
         "interface" => {
-            format!("its network card {}", device.prev_siblings().filter(|it| it.has_tag_name("interface")).count())
+            format!(
+                "its network interface {}",
+                device.prev_siblings().filter(|it| it.has_tag_name("interface")).count()
+            )
         }
         name => format!("its <{name}>"),
     }

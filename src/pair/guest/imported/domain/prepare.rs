@@ -70,7 +70,7 @@ pub(super) fn changes(domain: Element<'_, '_>) -> Vec<String> {
         if !tags.is_empty() {
             let tags = printable(&tags.join(" and "));
             changes.push(format!(
-                "its network card {number} was in VLAN {tags}; the pair adds no tag, so its bridge has to be in that VLAN"
+                "its network interface {number} was in VLAN {tags}; the pair adds no tag, so its bridge has to be in that VLAN"
             ));
         }
     }
