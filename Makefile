@@ -16,7 +16,7 @@
 # make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
 #                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic,
 #                    takeovers beside a pair that is configured by hand, a dozen VMs, and the disks beside plain DRBD (hours)
-# make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
+# make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes); also bench-status, bench-add
 # make bench-sample  one of those: a sample of twelve guests beside `virsh domstats`, on a saved pair (minutes)
 # make bench-add     one of those: `vm add` of a blank disk beside the bare commands, on a saved pair (minutes for each round)
 # make bench-resync  one of those: a guest's synced write during one resync and during twelve, on a saved pair (minutes)
@@ -170,6 +170,7 @@ bench: test-programs
 	PROGRAM=$(abspath $(BUILT))/release/hapair ROUNDS=$(ROUNDS) $(CARGO) test --quiet --test program -- --ignored --nocapture web::bench
 	FRESH="$(STAND_INS) --layout ocfs2" $(BENCH) tests/bench/run
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/list
+	LAYOUT=drbd-per-vm $(BENCH) tests/bench/status
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/sample
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/add
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/resync
@@ -209,7 +210,7 @@ bench-install:
 	$(CARGO) build --release
 	$(BENCH_INSTALL)
 
-bench-list bench-sample bench-add bench-resync bench-scattered bench-bond: bench-%:
+bench-list bench-status bench-sample bench-add bench-resync bench-scattered bench-bond: bench-%:
 	tests/tools soak
 	$(CARGO) build --release
 	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/$*
