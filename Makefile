@@ -16,7 +16,8 @@
 # make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
 #                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic,
 #                    takeovers beside a pair that is configured by hand, a dozen VMs, and the disks beside plain DRBD (hours)
-# make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes); also bench-status, bench-add
+# make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
+# make bench-status  one of those: `status` and `status --health` beside `crm_mon` over SSH, on a saved pair (minutes)
 # make bench-sample  one of those: a sample of twelve guests beside `virsh domstats`, on a saved pair (minutes)
 # make bench-add     one of those: `vm add` of a blank disk beside the bare commands, on a saved pair (minutes for each round)
 # make bench-resync  one of those: a guest's synced write during one resync and during twelve, on a saved pair (minutes)
