@@ -1404,7 +1404,7 @@ secrets
 # skipped: only with `fix` in the answers
 
 
-# === addresses: Give the network cards their static addresses, one node after the other
+# === addresses: Give the network interfaces static addresses, one node after the other
 # skipped: only with `interfaces` in the answers
 
 
