@@ -135,15 +135,15 @@ in-use:
   seconds: 929
   inputs: ad49bbb4b7e6500a
 install-everyday:
-  commit: d55c0592
-  date: 2027-01-01T13:31:00Z
-  seconds: 1215
-  inputs: 46abb99ec13e3e1a
+  commit: 7cbec281
+  date: 2027-01-08T02:30:01Z
+  seconds: 1972
+  inputs: dabf3b5cd6409c05
 install-ocfs2:
-  commit: 7bd873b4
-  date: 2027-01-07T11:02:54Z
-  seconds: 1462
-  inputs: 58ca193c1013fea7
+  commit: 7cbec281
+  date: 2027-01-08T02:42:31Z
+  seconds: 748
+  inputs: f04f7c2c322d222a
 installed-12:
   commit: 0c7d00db
   date: 2027-01-04T09:23:07Z
@@ -320,10 +320,10 @@ survivor:
   seconds: 1958
   inputs: f65fa5865cf508b4
 test:
-  commit: 63178fe4
-  date: 2027-01-02T01:31:27Z
-  seconds: 1496
-  inputs: 32ec65b0c886a065
+  commit: 7cbec281
+  date: 2027-01-08T02:35:43Z
+  seconds: 2314
+  inputs: 38a542aff95be8da
 try-deb:
   commit: 6cada13c
   date: 2027-01-01T19:47:45Z
