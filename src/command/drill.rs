@@ -61,7 +61,7 @@ pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
 /// Like [`run`], over the connections that `connect` makes.
 pub fn run_with(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::begin(setup, "drill", &options.run)?;
-    let (session, _) = runner.survey_on(connect()?)?;
+    let (session, _) = runner.survey_on(connect()?, crate::pair::facts::Depth::Whole)?;
     let (pair, survey) = (&session.pair, &session.survey);
     if survey.platform.messaging != "corosync" {
         let what =

@@ -153,7 +153,7 @@ fn prepare(session: &Session<'_>, runner: &Runner<'_>, whole: &Plan) -> Result<P
     let mut operation = Operation::new(plan, Some("The machines are prepared; the install goes on.".to_owned()));
     operation.preflight = Some(Box::new(|| {
         // The second pass reports the preflight's warnings.
-        check(session, false, &whole.packages(), &|_| false, &|_| Ok(()))?;
+        check(session, false, &whole.packages(), None, &|_| Ok(()))?;
         runner.refuse(session, whole)
     }));
     let code = runner.execute(session, operation)?;
@@ -213,7 +213,7 @@ fn run_pass(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool
         // A catch-up runs unattended, so nobody can pass `--ignore`. The node that is ahead has already passed the
         // checks for these changes.
         if run.extent != Extent::CatchUp {
-            check(&session, single || is_daily, &packages, &|_| true, &warn)?;
+            check(&session, single || is_daily, &packages, None, &warn)?;
         }
         measure::download_images(new.iter().filter(|_| downloads).flat_map(|vm| vm.disks()))?;
         if let Some(at) = continues_on.filter(|_| std::env::var_os("SSH_AUTH_SOCK").is_some()) {
@@ -301,7 +301,7 @@ fn check(
     session: &Session<'_>,
     part: bool,
     packages: &[String],
-    is_relevant: &dyn Fn(&preflight::Finding) -> bool,
+    vm: Option<&str>,
     warn: &dyn Fn(String) -> Result<()>,
 ) -> Result<()> {
     let Session { setup, pair, .. } = session;
@@ -317,25 +317,24 @@ fn check(
         warn("preflight: comparing the nodes and testing the link between them".to_owned())?;
         preflight::gather(pair, answers, facts, &platforms, packages).map_err(unanswered(pair))?
     };
-    let mut findings = preflight::findings(&evidence);
+    let mut findings =
+        if vm.is_some() { preflight::findings_about_vms(&evidence) } else { preflight::findings(&evidence) };
     if let Some(lost) = session.lost() {
         preflight::remove_absent_node_findings(&mut findings, answers.names()[lost]);
     }
     for finding in preflight::remove_ignored(&mut findings, &setup.ignore) {
         warn(format!("ignored by --ignore {}: {}", finding.name, finding.sentence()))?;
     }
-    for finding in
-        preflight::merge_duplicate_warnings(&findings).iter().filter(|finding| !finding.error && is_relevant(finding))
-    {
+    let is_shown = |finding: &&preflight::Finding| !finding.error && vm.is_none_or(|vm| finding.concerns_vm(vm));
+    for finding in preflight::merge_duplicate_warnings(&findings).iter().filter(is_shown) {
         warn(format!("{}: {}; {}", finding.name, finding.sentence(), finding.next))?;
     }
     Ok(preflight::fail_on_errors(&findings)?)
 }
 
-/// The preflight for a run that works on one VM. Every error counts, but the only warnings are those about that VM or about the
-/// capacity that it uses.
+/// The preflight for a run that works on one VM. The only warnings are those about that VM or about the capacity that it uses.
 pub(crate) fn check_for_vm(session: &Session<'_>, vm: &str, warn: &dyn Fn(String) -> Result<()>) -> Result<()> {
-    check(session, true, &[], &|finding| finding.concerns_vm(vm), warn)
+    check(session, true, &[], Some(vm), warn)
 }
 
 fn notes(setup: &Setup, survey: &Survey, lines: &[journal::Line]) -> Vec<String> {

@@ -226,9 +226,10 @@ impl<'a> Runner<'a> {
         Ok(surveyed)
     }
 
-    /// Opens a session for daily work, which can proceed while a node is down.
+    /// Opens a session for daily work, which can proceed while a node is down. Reads only the facts that the plan needs.
     pub(crate) fn survey_allowing_absent(&self) -> Result<Session<'a>> {
-        let (session, _) = self.survey_with(&alone::connect)?;
+        let (mut session, _) = self.survey_on(alone::connect(self.setup, self.log.is_some())?, Depth::Plan)?;
+        alone::fill_in_absent_peer(&mut session)?;
         session.refuse_behind()?;
         session.refuse_other_release()?;
         Ok(session)
@@ -236,18 +237,18 @@ impl<'a> Runner<'a> {
 
     /// [`Runner::survey`] for a command that can deal with a node that has not caught up.
     pub(crate) fn survey_with(&self, connect: Connect<'_>) -> Result<(Session<'a>, Vec<String>)> {
-        let (mut session, notes) = self.survey_on(connect(self.setup, self.log.is_some())?)?;
+        let (mut session, notes) = self.survey_on(connect(self.setup, self.log.is_some())?, Depth::Whole)?;
         alone::fill_in_absent_peer(&mut session)?;
         Ok((session, notes))
     }
 
     /// Like [`Runner::survey`], over existing connections and without refusing a node that has not caught up.
-    pub(crate) fn survey_on(&self, pair: Pair) -> Result<(Session<'a>, Vec<String>)> {
+    pub(crate) fn survey_on(&self, pair: Pair, depth: Depth) -> Result<(Session<'a>, Vec<String>)> {
         let setup = self.setup;
         if let Some(log) = &self.log {
-            return Session::for_change(setup, pair, &log.lines, self.options.cancel, &|text| self.note(text));
+            return Session::for_change(setup, pair, depth, &log.lines, self.options.cancel, &|text| self.note(text));
         }
-        let session = Session::for_query(setup, pair, Depth::Whole)?;
+        let session = Session::for_query(setup, pair, depth)?;
         Install::verified(&setup.state, &setup.answers, &session.survey.records)?;
         Ok((session, Vec::new()))
     }

@@ -206,7 +206,7 @@ pub fn evidence_from_facts<'a>(
 
 /// Runs all checks and returns their findings, ordered by group of checks.
 pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
-    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 26] = [
+    const GROUPS: [Group; 26] = [
         layout::layout,
         machine::identity,
         machine::release,
@@ -234,8 +234,28 @@ pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
         belongings::renamed_devices,
         belongings::fencing,
     ];
+    run(&GROUPS, evidence)
+}
+
+/// Runs the checks whose result a new or changed VM can alter. They need only the facts of `Depth::Plan`.
+pub fn findings_about_vms(evidence: &Evidence<'_>) -> Vec<Finding> {
+    const GROUPS: [Group; 7] = [
+        layout::layout,
+        machine::names,
+        capacity::capacity,
+        network::ports,
+        network::firewalls_and_bridges,
+        guests::guests,
+        belongings::clustered,
+    ];
+    run(&GROUPS, evidence)
+}
+
+type Group = fn(&Evidence<'_>, &mut Vec<Finding>);
+
+fn run(groups: &[Group], evidence: &Evidence<'_>) -> Vec<Finding> {
     let mut found = Vec::new();
-    for group in GROUPS {
+    for group in groups {
         group(evidence, &mut found);
     }
     if evidence.answers.is_single() {

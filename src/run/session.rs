@@ -87,11 +87,12 @@ impl<'a> Session<'a> {
     pub fn for_change(
         setup: &'a Setup,
         pair: Pair,
+        depth: Depth,
         lines: &[Line],
         cancel: &Cancel,
         tell: &dyn Fn(String) -> Result<()>,
     ) -> Result<(Self, Vec<String>)> {
-        let mut survey = setup.survey(&pair, Depth::Whole)?;
+        let mut survey = setup.survey(&pair, depth)?;
         // Nodes that have lost only their records still have the pair's configuration.
         let has_config = setup.config.as_ref().is_some_and(|config| config.head().is_some());
         if !has_config && survey.records.iter().all(|record| record.belongs.is_none() && record.newer.is_none()) {
@@ -100,7 +101,7 @@ impl<'a> Session<'a> {
         let (install, notes) = Install::load_or_create(&setup.state, &setup.answers, &survey.records)?;
         if record::wait_for_previous_run(&pair, &setup.answers.storage.resource, &survey.records, cancel, tell)? {
             // The earlier run's commands may have changed the nodes since the survey.
-            survey = setup.survey(&pair, Depth::Whole)?;
+            survey = setup.survey(&pair, depth)?;
         }
         let session = Self::from_parts(setup, pair, survey, install, lines);
         if let Some(at) = setup.local()

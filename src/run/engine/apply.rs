@@ -317,6 +317,7 @@ impl Engine<'_> {
         settle: Option<&Settle>,
     ) -> Result<(), Stop> {
         let began = Instant::now();
+        let mut is_first_wait = true;
         let cuts_network = action.on(at).is_some_and(|it| it.cuts_network());
         loop {
             let looking = Instant::now();
@@ -389,11 +390,15 @@ impl Engine<'_> {
             // On a slow node a check causes real load. Most of the node's time must go to the operation that the run is
             // waiting for.
             let has_waited = action.on(at).is_some_and(|it| it.watches(at) != it.reads(at));
-            std::thread::sleep(if has_waited {
-                CHECK_INTERVAL.saturating_sub(looking.elapsed())
-            } else {
-                CHECK_INTERVAL.max(pause)
-            });
+            // The first wait for an indicator replaces the pause. After that, the indicator may already be set.
+            let has_indicator = action.on(at).is_some_and(|it| it.readiness_probe().is_some());
+            if !std::mem::replace(&mut is_first_wait, false) || !has_indicator {
+                std::thread::sleep(if has_waited {
+                    CHECK_INTERVAL.saturating_sub(looking.elapsed())
+                } else {
+                    CHECK_INTERVAL.max(pause)
+                });
+            }
             self.wait_for_completion_hint(action, at);
         }
     }
