@@ -11,7 +11,7 @@ pub mod drill;
 pub mod events;
 pub mod explain;
 mod first_login;
-mod former_keys;
+pub(crate) mod former_keys;
 pub mod guest_check;
 pub mod ignore;
 pub mod install;

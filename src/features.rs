@@ -12,25 +12,34 @@ pub mod witness;
 
 use anyhow::Result;
 use clap::Subcommand;
+use serde::Serialize;
 use serde_json::Value;
 
-use crate::answers::Answers;
 use crate::answers::fields::Field;
+use crate::answers::{Answers, Vm};
+use crate::command::former_keys::FormerKeys;
 use crate::command::invocation::OperationArgs;
+use crate::command::node::{NodeOperation, Preconditions};
+use crate::command::status::overview::Graded;
 use crate::command::status::prometheus::Gauges;
+use crate::command::vm::show::Property;
 use crate::diagnosis::preflight::Finding;
+use crate::diagnosis::status::CheckContext;
 use crate::diagnosis::status::node::NodeStatus;
+use crate::diagnosis::status::notice::Notice;
 use crate::diagnosis::status::problem::Problem;
-use crate::diagnosis::status::{CheckContext, ClusterStatus};
 use crate::exit;
 use crate::node::named::Reads;
 use crate::node::{At, Pair};
+use crate::pair::vm_id::VmId;
+use crate::run::failure::Failure;
 use crate::run::setup::{GlobalOptions, Setup};
 use crate::ui::wizard::QuestionContext;
 use crate::ui::wizard::question::Question;
 
 /// Every feature that has a hook, in the order of their sections in the answers file.
-pub(crate) const ALL: [&dyn Feature; 5] = [&witness::Hooks, &alerts::Hooks, &backup::Hooks, &ups::Hooks, &users::Hooks];
+pub(crate) const ALL: [&dyn Feature; 6] =
+    [&witness::Hooks, &alerts::Hooks, &backup::Hooks, &ups::Hooks, &copies::Hooks, &users::Hooks];
 
 /// The sections of the answers file that belong to features.
 pub(crate) fn sections() -> impl Iterator<Item = &'static Section> {
@@ -42,6 +51,8 @@ pub(crate) struct Section {
     /// The section's key in the answers file, in a step's `when:`, and among the template variables.
     pub(crate) key: &'static str,
     pub(crate) fields: &'static [Field],
+    /// The key that follows `fields` on the reference page.
+    pub(crate) listed_before: &'static str,
     pub(crate) is_set: fn(&Answers) -> bool,
     pub(crate) variables: fn(&Answers, At) -> Value,
     /// More keys for a step's `when:`. Each is `set` or `none`.
@@ -60,14 +71,49 @@ pub(crate) struct Section {
 
 pub(crate) type Condition = (&'static str, fn(&Answers) -> bool);
 
-/// A feature's state on one node: a row of `status`, a field of its JSON, and a line of the web page.
-pub(crate) struct NodeRow {
-    pub(crate) title: &'static str,
-    /// `None` if the answers don't have the feature. The JSON has the field even then.
-    pub(crate) text: Option<String>,
-    pub(crate) is_good: bool,
-    pub(crate) json: (&'static str, Value),
+/// What the features add to `status`, `vm show` and the web page.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Report {
+    /// Problems that don't affect running VMs. They are listed last.
+    pub(crate) problems: Vec<Problem>,
+    pub(crate) notices: Vec<Notice>,
+    /// Lines for the text of `status`, each with its newline.
+    pub(crate) text: Vec<(Below, String)>,
+    /// Fields for the JSON of `status`: the JSON pointer of an object, a key and its value.
+    pub(crate) json: Vec<(String, &'static str, Value)>,
+    pub(crate) panels: Vec<Panel>,
+    /// Lines of `vm show`, each with the name of its VM.
+    pub(crate) vm_properties: Vec<(String, Property)>,
+    /// Rows of a VM's page: the VM, the page's card, a label and a state.
+    pub(crate) vm_rows: Vec<(String, &'static str, &'static str, Graded)>,
 }
+
+/// The part of the text of `status` that a feature's lines follow.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Below {
+    Links,
+    Memory,
+    Vms,
+    Fencing,
+    Losses,
+}
+
+/// A line of the table in `status`, which has a column for each node.
+pub(crate) fn table_row(title: &str, [first, second]: [String; 2]) -> String {
+    format!("{}\n", format!("{title:12} {first:32} {second}").trim_end())
+}
+
+/// A feature's states on the web page, between the two nodes.
+#[derive(Debug, Clone, Serialize)]
+pub(crate) struct Panel {
+    pub(crate) title: &'static str,
+    pub(crate) states: Vec<Graded>,
+    /// For something that both nodes are connected to: what its loss would mean.
+    pub(crate) loss: Option<String>,
+}
+
+/// A precondition of `hapair node`: its name for `--ignore`, and the check.
+pub(crate) type NodeCheck = (&'static str, fn(&mut Preconditions<'_>, NodeOperation) -> Result<(), Failure>);
 
 /// What the core asks of a feature. Every hook does nothing by default.
 pub(crate) trait Feature {
@@ -75,7 +121,7 @@ pub(crate) trait Feature {
         None
     }
 
-    /// The wizard's next question about the feature.
+    /// The wizard's next question about the feature. The question's `part` decides when it is asked.
     fn question(&self, _known: &QuestionContext<'_>) -> Option<Question> {
         None
     }
@@ -83,6 +129,23 @@ pub(crate) trait Feature {
     /// The warnings of `hapair check`.
     fn warnings(&self, _answers: &Answers, _pair: &Pair) -> Vec<Finding> {
         Vec::new()
+    }
+
+    /// A preflight warning if the feature needs more than the memory that a node has left beside all VMs.
+    fn memory_warning(&self, _answers: &Answers, _node: &str, _left_mib: u64) -> Option<Finding> {
+        None
+    }
+
+    /// Adds to the template variables of a VM, which are otherwise complete.
+    fn add_vm_variables(&self, _answers: &Answers, _vm: &Vm, _id: &VmId, _variables: &mut Value) {}
+
+    fn node_check(&self) -> Option<NodeCheck> {
+        None
+    }
+
+    /// Removes a node's former SSH keys from the feature's own machines.
+    fn revoke_keys(&self, _answers: &Answers, _pair: &Pair, _keys: &FormerKeys<'_>) -> Result<()> {
+        Ok(())
     }
 
     /// Runs under the nodes' locks, before the pair stores the answers of `next`. Returns notes for the user.
@@ -95,16 +158,24 @@ pub(crate) trait Feature {
         Vec::new()
     }
 
+    /// Like [`Feature::status_reads`], for queries that the quick status of a command needs too.
+    fn quick_status_reads(&self, _answers: &Answers) -> Reads {
+        Vec::new()
+    }
+
     /// Adds the feature's problems to those that `status` has found.
     fn add_problems(&self, _seen: CheckContext<'_>, _found: &mut Vec<Problem>) {}
 
-    /// `node` is `None` for a node that can't be reached.
-    fn node_row(&self, _answers: &Answers, _node: Option<&NodeStatus>) -> Option<NodeRow> {
-        None
-    }
+    /// Adds what is shown of the feature. The JSON fields are present even if the answers don't have the feature.
+    fn report(&self, _seen: CheckContext<'_>, _report: &mut Report) {}
 
     /// Adds the feature's metrics to `status --format prometheus`.
-    fn add_metrics(&self, _answers: &Answers, _status: &ClusterStatus, _gauges: &mut Gauges<'_>) {}
+    fn add_metrics(&self, _seen: CheckContext<'_>, _gauges: &mut Gauges<'_>) {}
+
+    /// Whether the feature may have paused this guest for a moment, which is then neither a problem nor an outage.
+    fn pauses(&self, _node: &NodeStatus, _vm: &str) -> bool {
+        false
+    }
 
     /// For `hapair events`: the name of an event, and the subject of the journal lines `SUBJECT is: STATE` that report the event.
     fn logged_state(&self) -> Option<(&'static str, &'static str)> {

@@ -249,7 +249,7 @@ fn config(args: &OperationArgs, global_options: &GlobalOptions, order: ConfigCom
 
 fn node(args: &OperationArgs, target: &Target, ignore: &[String], order: NodeCommand) -> anyhow::Result<u8> {
     let planned = |node: &str, operation| {
-        let setup = target.load_live_ignoring(ignore, command::node::CHECKS)?;
+        let setup = target.load_live_ignoring(ignore, &command::node::checks())?;
         args.operate(target, None, |how| command::node::run(&setup, node, operation, how))
     };
     let replace = |node: &str, new| {

@@ -9,6 +9,8 @@ mod lookup;
 mod vms;
 mod web;
 
+use std::sync::LazyLock;
+
 use Requirement::{Default, Optional, Required, When};
 
 pub use self::field::{Field, Kind, Requirement};
@@ -25,8 +27,16 @@ const IPMI: Requirement = When("`method` is `ipmi`");
 
 /// Every key, in the order of the wizard's questions and of the reference page.
 pub fn all() -> impl Iterator<Item = &'static Field> {
-    let of_features = crate::features::sections().map(|section| section.fields);
-    [PAIR, vms::FIELDS].into_iter().chain(of_features).chain([web::FIELDS]).flatten()
+    static ALL: LazyLock<Vec<&Field>> = LazyLock::new(|| {
+        let before =
+            |path| crate::features::sections().filter(move |it| it.listed_before == path).flat_map(|it| it.fields);
+        [PAIR, vms::FIELDS, web::FIELDS]
+            .into_iter()
+            .flatten()
+            .flat_map(|field| before(field.path).chain([field]))
+            .collect()
+    });
+    ALL.iter().copied()
 }
 
 static PAIR: &[Field] = &[
@@ -281,25 +291,6 @@ static PAIR: &[Field] = &[
         Kind::Sections,
         When("`method` is `levels`"),
         "The fencing methods in the order in which they are tried. Each item has the same keys as `fencing`, and uses the method `ipmi` or `agent`. The last of several levels may instead be `method: watchdog` (after at most three other levels) or `method: manual`. A manual level has no device: if all other levels fail, the failed node's VMs do not fail over until you have made sure that the node is off and have run `hapair recover alone`. `hapair status` tells you when that is necessary.",
-    ),
-    field(
-        "witness",
-        Kind::Section,
-        Optional,
-        "A third Debian machine, whose quorum vote decides which node may keep running.",
-    ),
-    text(
-        "witness.ssh",
-        &form::SSH,
-        When("`witness` is set"),
-        "The SSH login for the witness, in the same form as `ssh` of a node.",
-    ),
-    text("witness.host_key", &form::HOST_KEY, Optional, "Fingerprint of the witness's SSH host key."),
-    text(
-        "witness.address",
-        &form::HOST,
-        Optional,
-        "The address at which the nodes reach the witness on TCP port 5403. The default is the host in `witness.ssh`.",
     ),
     text(
         "timing",

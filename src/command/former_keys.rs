@@ -9,46 +9,53 @@ use anyhow::{Result, ensure};
 use sha2::{Digest as _, Sha256};
 
 use super::print_message;
-use crate::features::witness::transport::UNREACHABLE;
+use crate::features;
 use crate::node::{At, Cmd, Node, Output};
 use crate::plan::action::file::backup_name;
 use crate::run::failure::{failed, unreachable};
 use crate::run::setup::Setup;
 
-const AUTHORIZED: &str = "/root/.ssh/authorized_keys";
+pub(crate) const AUTHORIZED: &str = "/root/.ssh/authorized_keys";
 const SCRIPT: &str = include_str!("former_keys.sh");
 
-/// Removes a node's former keys from its peer and from the witness. An unreachable witness is skipped with a warning.
+/// What is known of a node's keys.
+pub(crate) struct FormerKeys<'a> {
+    pub(crate) node: &'a str,
+    /// The keys that the node still has.
+    held: &'a str,
+    /// The former keys in the peer's file.
+    on_peer: &'a BTreeSet<&'a str>,
+}
+
+impl FormerKeys<'_> {
+    /// The former keys in the `authorized_keys` of another machine.
+    pub(crate) fn among<'a>(&'a self, authorized: &'a str) -> BTreeSet<&'a str> {
+        let mut keys = former_keys(authorized, "", self.node, self.held);
+        keys.extend(self.on_peer.iter().filter(|key| authorized.contains(**key)));
+        keys
+    }
+}
+
+pub(crate) fn content(path: &str) -> Cmd {
+    Cmd::read_sh(&format!("{SCRIPT}\ncontent \"$1\""), [path])
+}
+
+pub(crate) fn removal(keys: &BTreeSet<&str>) -> Cmd {
+    Cmd::write_sh(&format!("{SCRIPT}\nremove \"$@\""), [AUTHORIZED].into_iter().chain(keys.iter().copied()))
+}
+
+/// Removes a node's former keys from its peer, and from the machines of the features.
 pub(super) fn revoke(setup: &Setup, at: At) -> Result<()> {
     let pair = setup.connect(true)?;
-    let (own, peer, first) = (pair.at(at), pair.at(at.peer()), pair.at(At::First));
-    let content = |path: &str| Cmd::read_sh(&format!("{SCRIPT}\ncontent \"$1\""), [path]);
-    let removal = |keys: &BTreeSet<&str>| {
-        Cmd::write_sh(&format!("{SCRIPT}\nremove \"$@\""), [AUTHORIZED].into_iter().chain(keys.iter().copied()))
-    };
+    let (own, peer) = (pair.at(at), pair.at(at.peer()));
+    let output = |node: &Node, cmd: &Cmd| checked(&node.name, &exec(node, cmd)?);
     let on_peer = output(peer, &content(AUTHORIZED))?;
     let written = output(peer, &content(&format!("/var/lib/hapair/written/{}", backup_name(AUTHORIZED))))?;
     let held = output(own, &Cmd::read_sh(&format!("{SCRIPT}\nheld /root/.ssh"), [""; 0]))?;
     let former = former_keys(&on_peer, &written, &own.name, &held);
-    // Clean the witness first: a key with a different comment can be attributed to the node only through the peer's
-    // file.
-    if setup.answers.witness.is_some() {
-        match exec(first, &content(AUTHORIZED).on_witness())? {
-            lost if lost.code == UNREACHABLE => print_message(&format!(
-                "warning: {}; if its {AUTHORIZED} has a former key of {}, remove that line",
-                lost.errors().trim(),
-                own.name
-            )),
-            read => {
-                let text = read.text();
-                let mut there = former_keys(&text, "", &own.name, &held);
-                there.extend(former.iter().filter(|key| text.contains(**key)));
-                if !there.is_empty() {
-                    output(first, &removal(&there).on_witness())?;
-                    print_message(&format!("The witness no longer accepts the former SSH keys of {}.", own.name));
-                }
-            }
-        }
+    // Clean the peer last: a key with a different comment can be attributed to the node only through the peer's file.
+    for feature in features::ALL {
+        feature.revoke_keys(&setup.answers, &pair, &FormerKeys { node: &own.name, held: &held, on_peer: &former })?;
     }
     if !former.is_empty() {
         output(peer, &removal(&former))?;
@@ -57,12 +64,12 @@ pub(super) fn revoke(setup: &Setup, at: At) -> Result<()> {
     Ok(())
 }
 
-fn exec(node: &Node, cmd: &Cmd) -> Result<Output> {
+pub(crate) fn exec(node: &Node, cmd: &Cmd) -> Result<Output> {
     Ok(node.exec(cmd).map_err(|lost| unreachable(&node.name, &lost))?)
 }
 
-fn output(node: &Node, cmd: &Cmd) -> Result<String> {
-    let (output, name) = (exec(node, cmd)?, if cmd.is_for_witness() { "the witness" } else { &node.name });
+/// The text of a command that has run on the machine `name`.
+pub(crate) fn checked(name: &str, output: &Output) -> Result<String> {
     let what = format!("former SSH keys can't be revoked: {}", output.errors().trim());
     ensure!(output.ok(), failed(Some(name), what, "correct that, and run the same command again"));
     Ok(output.text())

@@ -7,7 +7,7 @@ use super::operation::{Operation, Options, Runner, hand_over, node_named};
 use crate::answers::{Answers, Layout, Start};
 use crate::diagnosis::status::ClusterStatus;
 use crate::diagnosis::status::problem::Kind;
-use crate::features::witness::status::Connection;
+use crate::features;
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::mirror::{Mirror, Replica};
@@ -21,9 +21,12 @@ use crate::run::setup::Setup;
 pub const LIVE_MIGRATION: &str = "live-migration";
 pub(super) const MEMORY_SHORT: &str = "memory-short";
 const RESYNC: &str = "resync";
-const WITNESS: &str = "witness";
+
 /// The preconditions that `--ignore` can waive. None of them protects data.
-pub const CHECKS: &[&str] = &[LIVE_MIGRATION, MEMORY_SHORT, RESYNC, WITNESS];
+pub fn checks() -> Vec<&'static str> {
+    let of_features = features::ALL.iter().filter_map(|feature| Some(feature.node_check()?.0));
+    [LIVE_MIGRATION, MEMORY_SHORT, RESYNC].into_iter().chain(of_features).collect()
+}
 
 const SEE_STATUS: &str = "`hapair status` says what to do";
 
@@ -76,7 +79,9 @@ pub(crate) fn prepare(
     }
     let mut checks = Preconditions { setup, status, view, at, name, peer, ignored: Vec::new() };
     let vms = if request == NodeOperation::Resume { Vec::new() } else { checks.drain()? };
-    checks.witness(request)?;
+    for (_, check) in features::ALL.iter().filter_map(|feature| feature.node_check()) {
+        check(&mut checks, request)?;
+    }
     let minors = if request == NodeOperation::Drain { None } else { checks.resync()? };
     if request == NodeOperation::Reboot {
         let jobs =
@@ -109,17 +114,17 @@ pub(super) fn mirrors_in_standby(answers: &Answers) -> bool {
     answers.storage.layout == Layout::DrbdPerVm || answers.storage.start == Start::Script
 }
 
-fn refusal(what: String) -> Failure {
+pub(crate) fn refusal(what: String) -> Failure {
     refused(None, what, SEE_STATUS)
 }
 
-struct Preconditions<'a> {
-    setup: &'a Setup,
-    status: &'a ClusterStatus,
+pub(crate) struct Preconditions<'a> {
+    pub(crate) setup: &'a Setup,
+    pub(crate) status: &'a ClusterStatus,
     view: &'a ClusterView,
-    at: At,
-    name: &'a str,
-    peer: &'a str,
+    pub(crate) at: At,
+    pub(crate) name: &'a str,
+    pub(crate) peer: &'a str,
     /// Warnings about the findings that `--ignore` has waived.
     ignored: Vec<String>,
 }
@@ -127,28 +132,12 @@ struct Preconditions<'a> {
 impl<'a> Preconditions<'a> {
     /// Refuses with all findings of a check, unless the check is ignored. `cost` describes the consequence of ignoring
     /// it.
-    fn require(&mut self, check: &str, findings: &[String], cost: &str) -> Result<(), Failure> {
+    pub(crate) fn require(&mut self, check: &str, findings: &[String], cost: &str) -> Result<(), Failure> {
         if !findings.is_empty() && !self.setup.ignores(check) {
             return Err(refused(None, findings.join("\n  "), &format!("{SEE_STATUS}; with --ignore {check}, {cost}")));
         }
         self.ignored.extend(findings.iter().map(|what| format!("ignored by --ignore {check}: {what}")));
         Ok(())
-    }
-
-    /// Checks that the peer keeps quorum when the node goes down. A standby alone takes no vote away.
-    fn witness(&mut self, request: NodeOperation) -> Result<(), Failure> {
-        let Self { status, at, name, peer, .. } = *self;
-        if status.witness.as_ref().is_none_or(|witness| witness.nodes[at.peer()] != Some(Connection::Disconnected)) {
-            return Ok(());
-        }
-        let what = format!(
-            "{peer} lacks the witness's vote: if {name} then lost its power, its VMs could not fail over to {peer}"
-        );
-        match request {
-            NodeOperation::Reboot => Err(refusal(what)),
-            NodeOperation::Drain => self.require(WITNESS, &[what], &format!("{name} must stay up")),
-            NodeOperation::Resume => Ok(()),
-        }
     }
 
     /// Returns the mirrors that hapair manages: the shared mirror and those of VMs.

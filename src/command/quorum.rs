@@ -2,8 +2,6 @@
 //! rules, and `tests/model` checks them.
 
 mod lease;
-mod votes;
-mod without_witness;
 
 use std::fs::{self, File};
 use std::io::ErrorKind;
@@ -14,8 +12,9 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 
 use self::lease::Lease;
-use self::without_witness::WithoutWitness;
 use super::print_message;
+use crate::features::witness::votes;
+use crate::features::witness::without_witness::WithoutWitness;
 use crate::node::process::{Process, uptime};
 use crate::pair::quorum::{LAST_NODE, NO_VOTE, SETTINGS, Settings, Votes, WAS_LAST_NODE, WITHOUT_WITNESS};
 
@@ -37,7 +36,7 @@ pub enum QuorumCommand {
 
 /// The peer's state as seen by this node's Pacemaker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Peer {
+pub(crate) enum Peer {
     /// The peer is a full member, and has to be fenced if it is lost.
     Joined,
     /// The peer has been fenced, or its Pacemaker has stopped or has not started yet.
@@ -49,7 +48,7 @@ enum Peer {
 }
 
 impl Peer {
-    fn query(settings: &Settings) -> Self {
+    pub(crate) fn query(settings: &Settings) -> Self {
         let path = format!("//node_state[@uname='{}']", settings.peer);
         let output = Process::new(["cibadmin", "-Q", "-l", "--xpath", &path]).output();
         match output.code {
@@ -116,26 +115,26 @@ fn watch() -> Result<()> {
     Ok(())
 }
 
-fn query_votes() -> Option<Votes> {
+pub(crate) fn query_votes() -> Option<Votes> {
     // The exit code is ignored, because it is non-zero without quorum.
     Votes::parse(&Process::new(["corosync-quorumtool", "-s"]).output().text())
 }
 
 /// Whether the peer responds and its copy of the CIB contains an element that matches the XPath `path`.
-fn peer_has(settings: &Settings, path: &str) -> bool {
+pub(crate) fn peer_has(settings: &Settings, path: &str) -> bool {
     let node = format!("--node={}", settings.peer);
     Process::new(["cibadmin", "-Q", &node, "--timeout=3", "--xpath", path]).output().ok()
 }
 
-fn exists(path: &str) -> bool {
+pub(crate) fn exists(path: &str) -> bool {
     Path::new(path).exists()
 }
 
-fn create(path: &str) -> Result<()> {
+pub(crate) fn create(path: &str) -> Result<()> {
     File::create(path).and_then(|_| sync_folder_of(path)).with_context(|| format!("creating {path}"))
 }
 
-fn remove(path: &str) -> Result<()> {
+pub(crate) fn remove(path: &str) -> Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
         result => result.and_then(|()| sync_folder_of(path)).with_context(|| format!("removing {path}")),

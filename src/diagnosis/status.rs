@@ -35,11 +35,7 @@ mod web;
 use serde::Serialize;
 
 use crate::answers::{Answers, BMC_ONLY_REMEDY, BMC_ONLY_WARNING, HypervisorKind};
-use crate::features;
-use crate::features::backup::status as backup;
-use crate::features::copies::comparison::Comparison;
-use crate::features::copies::status as copies;
-use crate::features::witness::status as witness;
+use crate::features::{self, Report};
 use crate::node::{At, Cmd, Output, Pair, TransportError};
 use crate::pair::cluster::{ClusterView, FencingView, OperationView, ResourceView};
 use crate::pair::drbd::DiskState;
@@ -67,20 +63,15 @@ pub struct ClusterStatus {
     pub fencing: Fencing,
     /// Whether live migration has been tested; `None` if the test does not apply to this pair.
     pub move_proof: Option<MigrationTest>,
-    /// `None` if the answers have no witness.
-    pub witness: Option<witness::WitnessStatus>,
     /// What would happen if a node were lost now.
     pub losses: [Loss; 2],
-    /// The backups of each VM; empty if the answers ask for none.
-    pub backups: Vec<backup::BackupStatus>,
-    /// The secondary backup repository, if the answers have one.
-    pub backup_copy: Option<backup::CopyStatus>,
     /// Operations that users and timers are currently running on the pair.
     pub under_way: Vec<under_way::Activity>,
     /// All problems found.
     pub problems: Vec<Problem>,
     /// Shortcomings that do not keep the pair from working.
     pub notices: Vec<notice::Notice>,
+    pub(crate) features: Report,
 }
 
 /// The fencing configuration and state.
@@ -273,10 +264,11 @@ impl ClusterStatus {
         problems.extend(sbd::problems(seen));
         problems.extend(loss::quorum_services(seen));
         problems.extend(web::problems(seen));
+        let mut features = Report::default();
         for feature in features::ALL {
             feature.add_problems(seen, &mut problems);
+            feature.report(seen, &mut features);
         }
-        let witness = witness::status(seen);
         for (name, node) in seen.reached() {
             for problem in node.handler.problems(answers, name) {
                 // When both nodes have the same problem with DRBD's handler, report it once: one command fixes both.
@@ -288,29 +280,13 @@ impl ClusterStatus {
         problems.extend(unproved);
         let move_proof = MigrationTest::of(seen).filter(|_| !answers.is_single());
         problems.extend(move_proof.as_ref().and_then(MigrationTest::problem));
-        let backups = backup::all(seen);
-        let backup_copy = backup::copy(seen, &backups);
-        problems.extend(backup::problems(seen, &backups));
+        problems.append(&mut features.problems);
         single::replace_problems(seen, &mut problems);
         follows::mark(seen, &mut problems);
         name_the_working_node(seen, &mut problems);
         let under_way = under_way::all(seen);
-        let notices = notice::all(seen);
-        Self {
-            nodes,
-            view,
-            vms,
-            mirrors,
-            fencing,
-            move_proof,
-            witness,
-            losses,
-            backups,
-            backup_copy,
-            under_way,
-            problems,
-            notices,
-        }
+        let notices = [std::mem::take(&mut features.notices), notice::of_updates(seen)].concat();
+        Self { nodes, view, vms, mirrors, fencing, move_proof, losses, under_way, problems, notices, features }
     }
 
     /// The root causes: problems that are not the consequence of another problem.
@@ -318,9 +294,9 @@ impl ClusterStatus {
         self.problems.iter().filter(|problem| problem.because.is_none())
     }
 
-    /// The recorded result of comparing the two copies of a mirror.
-    pub fn comparison(&self, resource: &str) -> Option<Comparison> {
-        copies::comparison(&self.nodes, resource)
+    pub(crate) fn context<'a>(&'a self, answers: &'a Answers) -> CheckContext<'a> {
+        let Self { nodes, view, vms, mirrors, .. } = self;
+        CheckContext { answers, names: answers.names(), nodes, view: view.as_ref(), vms, mirrors }
     }
 
     /// Whether both nodes are unreachable.

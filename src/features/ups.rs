@@ -12,13 +12,12 @@ pub mod status;
 mod variables;
 mod wizard;
 
-use super::{Feature, NodeRow, Section};
+use super::{Feature, Report, Section};
 use crate::answers::Answers;
 use crate::command::status::prometheus::Gauges;
 use crate::diagnosis::preflight::Finding;
-use crate::diagnosis::status::node::NodeStatus;
+use crate::diagnosis::status::CheckContext;
 use crate::diagnosis::status::problem::Problem;
-use crate::diagnosis::status::{CheckContext, ClusterStatus};
 use crate::node::named::Reads;
 use crate::node::{At, Pair};
 use crate::ui::wizard::QuestionContext;
@@ -27,6 +26,7 @@ use crate::ui::wizard::question::Question;
 static SECTION: Section = Section {
     key: "ups",
     fields: fields::FIELDS,
+    listed_before: "web",
     is_set: |answers| !answers.ups.is_empty(),
     variables: variables::variables,
     conditions: &[("ups_driver", variables::has_driver), ("ups_serial", variables::has_serial_port)],
@@ -60,12 +60,12 @@ impl Feature for Hooks {
         status::add_problems(seen, found);
     }
 
-    fn node_row(&self, answers: &Answers, node: Option<&NodeStatus>) -> Option<NodeRow> {
-        Some(status::node_row(answers, node))
+    fn report(&self, seen: CheckContext<'_>, report: &mut Report) {
+        status::report(seen, report);
     }
 
-    fn add_metrics(&self, answers: &Answers, status: &ClusterStatus, gauges: &mut Gauges<'_>) {
-        status::add_metrics(answers, status, gauges);
+    fn add_metrics(&self, seen: CheckContext<'_>, gauges: &mut Gauges<'_>) {
+        status::add_metrics(seen, gauges);
     }
 
     fn logged_state(&self) -> Option<(&'static str, &'static str)> {

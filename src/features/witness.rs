@@ -4,18 +4,31 @@ pub mod action;
 pub mod answers;
 pub mod cli;
 pub mod command;
+mod fields;
+mod former_keys;
 pub mod status;
 pub mod transport;
+pub(crate) mod votes;
+pub(crate) mod without_witness;
+mod wizard;
 
-use super::{Feature, Section};
+use anyhow::Result;
+
+use super::{Feature, NodeCheck, Report, Section};
 use crate::answers::Answers;
+use crate::command::former_keys::FormerKeys;
 use crate::command::status::prometheus::Gauges;
+use crate::diagnosis::status::CheckContext;
 use crate::diagnosis::status::problem::Problem;
-use crate::diagnosis::status::{CheckContext, ClusterStatus};
+use crate::node::named::Reads;
+use crate::node::{At, Cmd, Pair};
+use crate::ui::wizard::QuestionContext;
+use crate::ui::wizard::question::Question;
 
 static SECTION: Section = Section {
     key: "witness",
-    fields: &[],
+    fields: fields::FIELDS,
+    listed_before: "timing",
     is_set: |answers| answers.witness.is_some(),
     variables: |answers, _| answers.witness.as_ref().map_or("", |witness| &witness.address).into(),
     conditions: &[],
@@ -33,17 +46,31 @@ impl Feature for Hooks {
         Some(&SECTION)
     }
 
+    fn question(&self, known: &QuestionContext<'_>) -> Option<Question> {
+        wizard::question(known)
+    }
+
+    fn node_check(&self) -> Option<NodeCheck> {
+        Some((status::CHECK, status::check_node_operation))
+    }
+
+    fn revoke_keys(&self, answers: &Answers, pair: &Pair, keys: &FormerKeys<'_>) -> Result<()> {
+        answers.witness.as_ref().map_or(Ok(()), |_| former_keys::revoke(pair.at(At::First), keys))
+    }
+
+    fn quick_status_reads(&self, answers: &Answers) -> Reads {
+        answers.witness.iter().map(|_| ("witness", Cmd::read(status::Connection::QUERY))).collect()
+    }
+
     fn add_problems(&self, seen: CheckContext<'_>, found: &mut Vec<Problem>) {
         found.extend(status::problems(seen));
     }
 
-    fn add_metrics(&self, answers: &Answers, status: &ClusterStatus, gauges: &mut Gauges<'_>) {
-        gauges.help.extend([("witness_up", "Whether the node is connected to the witness.")]);
-        let connections = status.witness.iter().flat_map(|witness| witness.nodes);
-        for (name, connection) in answers.names().into_iter().zip(connections) {
-            if let Some(connection) = connection {
-                gauges.flag("witness_up", &[("node", name)], connection == status::Connection::Connected);
-            }
-        }
+    fn report(&self, seen: CheckContext<'_>, report: &mut Report) {
+        status::report(seen, report);
+    }
+
+    fn add_metrics(&self, seen: CheckContext<'_>, gauges: &mut Gauges<'_>) {
+        status::add_metrics(seen, gauges);
     }
 }

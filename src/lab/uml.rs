@@ -47,9 +47,6 @@ const MEMORY_MIB: u64 = 1280;
 /// device.
 pub const WATCHDOG: &str = "/dev/watchdog1";
 
-/// Memory of the witness.
-const WITNESS_MIB: u64 = 384;
-
 /// File names in a saved pair: the disk for SBD, and the version of the kernel whose modules are on the root disks.
 const SHARED_DISK: &str = "shared.img";
 const KERNEL_VERSION: &str = "kernel";
@@ -112,7 +109,7 @@ pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
     }
     fs::create_dir_all(&spec.scratch).with_context(|| format!("create {}", spec.scratch.display()))?;
     let folder = spec.scratch.join("uml");
-    in_memory(&folder, 2 * (MEMORY_MIB + spec.guests_mib + Disks::data_mib(spec)) + WITNESS_MIB + 256)?;
+    in_memory(&folder, 2 * (MEMORY_MIB + spec.guests_mib + Disks::data_mib(spec)) + witness::MEMORY_MIB + 256)?;
     say("creating the machines' network and disks");
     let tracer = tracer::library(&folder)?;
     let network = Network::new(spec)?;
@@ -140,21 +137,11 @@ pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
         let processor = processor::for_machine(machine.index());
         Arc::new(Chassis::new(processor, kernel.clone(), arguments, folder.clone(), console, tracer.clone()))
     });
-    let witness = {
-        let seed = folder.join("seed-3");
-        image::witness_seed(&seed, &network, &keys)?;
-        let (seed, disk) = (open(&seed)?, tempfile::tempfile_in(&spec.scratch).context("create the witness's disk")?);
-        let mut arguments = common_arguments("witness", WITNESS_MIB, &path_of(&disk), &seed, &packages);
-        arguments.push(interface_argument(0, network::WITNESS_PLUG, 3));
+    let chassis = |arguments| {
         let (processor, console) = (processor::for_machine(1), folder.join("console-3.log"));
-        Witness {
-            chassis: Chassis::new(processor, kernel.clone(), arguments, folder.clone(), console, tracer.clone()),
-            login: Login { host: network.witness(), port: 22, key: keys.login(), known_hosts: keys.known_hosts() },
-            disk,
-            source: witness::source(spec.saved.as_deref(), &image),
-            _seed: seed,
-        }
+        Chassis::new(processor, kernel.clone(), arguments, folder.clone(), console, tracer.clone())
     };
+    let witness = Witness::new(spec, &folder, &image, &packages, &network, &keys, chassis)?;
     let outlets = machines.each_ref().map(|machine| Arc::new(Outlet::new(Arc::clone(machine))));
     let switch = |name: &str, address: &str, machine: Machine, chassis: Arc<dyn bmc::Chassis>| {
         let own = folder.join(format!("{name}-{}", machine.index() + 1));

@@ -80,8 +80,6 @@ pub use self::kinds::Action;
 pub use self::probe::{JournalFacts, ProbeOutputs};
 use self::undoing::UndoContext;
 use crate::change::Change;
-use crate::features::backup::action as backup_job;
-use crate::features::witness::action as witness;
 use crate::node::{At, Cmd, Output};
 use crate::pair::refusal::{Refusal, RefusalKind};
 

@@ -18,7 +18,7 @@ use crate::answers::{
     Answers, Bond, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, Os, SyncRate, Verify, Vm,
     VmSource,
 };
-use crate::features::{self, backup};
+use crate::features;
 use crate::node::At;
 use crate::pair::crashes;
 use crate::pair::drbd::VOLUME_MINOR_STEP;
@@ -216,7 +216,9 @@ impl VariableSource<'_> {
         variables["secret"] = json!(masked(&text).is_some());
         variables["text"] = json!(text);
         variables["packages"] = json!(self.guest_packages(vm).join(" "));
-        variables["backup"] = backup::variables::of_vm(self.answers, vm, &id, &variables);
+        for feature in features::ALL {
+            feature.add_vm_variables(self.answers, vm, &id, &mut variables);
+        }
         variables
     }
 

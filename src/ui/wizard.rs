@@ -6,7 +6,7 @@
 
 mod addresses;
 pub mod asker;
-mod bmc;
+pub(crate) mod bmc;
 mod bridges;
 mod cloud;
 mod design;
@@ -24,7 +24,7 @@ pub mod question;
 mod repairs;
 pub mod review;
 pub(crate) mod secret;
-mod services;
+pub(crate) mod services;
 mod sheet;
 pub mod terminal;
 mod vms;
@@ -73,6 +73,7 @@ impl QuestionContext<'_> {
     /// The next question, if anything is left to decide.
     fn next(&self) -> Option<Question> {
         let is_pair = self.draft.machines() == 2;
+        let of_features = || crate::features::ALL.iter().filter_map(|feature| feature.question(self));
         hosts::names(self)
             .or_else(|| hosts::cluster(self))
             .or_else(|| repairs::offer(self, &[Fix::Sources, Fix::Clock, Fix::Sleep]))
@@ -81,13 +82,14 @@ impl QuestionContext<'_> {
             .or_else(|| design::layout(self))
             .or_else(|| disks::devices(self))
             .or_else(|| fencing::fencing(self).filter(|_| is_pair))
+            .or_else(|| of_features().find(|question| question.part == bmc::PART))
             .or_else(|| repairs::watchdog(self))
             .or_else(|| vms::hypervisor(self))
             .or_else(|| bridges::bridge(self))
             .or_else(|| vms::vms(self))
             .or_else(|| fencing::timing(self))
-            .or_else(|| crate::features::ALL.iter().find_map(|feature| feature.question(self)))
-            .or_else(|| services::services(self))
+            .or_else(|| of_features().min_by_key(|question| question.part == services::PART))
+            .or_else(|| services::web(self))
             .or_else(|| self.leftover())
     }
 

@@ -3,10 +3,7 @@
 use serde_json::{Value, json};
 
 use super::StatusReport;
-use crate::answers::Answers;
-use crate::diagnosis::status::ClusterStatus;
 use crate::diagnosis::status::node::NodeStatus;
-use crate::features;
 use crate::node::{At, TransportError};
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::Device;
@@ -16,31 +13,34 @@ pub(super) fn render(shown: &StatusReport<'_>) -> Value {
     let status = &shown.status;
     let answers = &shown.setup.answers;
     let nodes: Vec<Value> =
-        answers.nodes.iter().zip(&status.nodes).map(|(answer, node)| of_node(answers, &answer.name, node)).collect();
-    json!({
+        answers.nodes.iter().zip(&status.nodes).map(|(answer, node)| of_node(&answer.name, node)).collect();
+    let mut all = json!({
         "cluster": answers.cluster,
         "healthy": shown.code() == crate::exit::DONE,
         "outage": status.outage(),
         "nodes": nodes,
         "pacemaker": status.view.as_ref().map(of_view),
         "vms": status.vms,
-        "mirrors": status.mirrors.iter().map(|mirror| of_mirror(mirror, status, answers.names())).collect::<Vec<_>>(),
+        "mirrors": status.mirrors.iter().map(|mirror| of_mirror(mirror, answers.names())).collect::<Vec<_>>(),
         "fencing": status.fencing,
         "move_proof": status.move_proof,
-        "witness": status.witness,
         "losses": status.losses,
-        "backups": status.backups,
-        "backup_copy": status.backup_copy,
         "drift": shown.drift,
         "under_way": status.under_way,
         "troubles": status.problems,
         "notices": status.notices,
         "checkpoints": shown.checkpoints,
-    })
+    });
+    for (pointer, key, value) in &status.features.json {
+        if let Some(object) = all.pointer_mut(pointer) {
+            object[key] = value.clone();
+        }
+    }
+    all
 }
 
-fn of_node(answers: &Answers, name: &str, node: &Result<NodeStatus, TransportError>) -> Value {
-    let mut fields = match node {
+fn of_node(name: &str, node: &Result<NodeStatus, TransportError>) -> Value {
+    match node {
         Err(why) => json!({"name": name, "reachable": false, "why": why.to_string()}),
         Ok(node) => json!({
             "name": name,
@@ -54,11 +54,7 @@ fn of_node(answers: &Answers, name: &str, node: &Result<NodeStatus, TransportErr
             "cluster": match &node.cluster { Ok(_) => "running", Err(why) => why },
             "drbd": node.drbd.device.as_ref().map(of_device),
         }),
-    };
-    for row in features::ALL.iter().filter_map(|feature| feature.node_row(answers, Some(node.as_ref().ok()?))) {
-        fields[row.json.0] = row.json.1;
     }
-    fields
 }
 
 fn of_device(device: &Device) -> Value {
@@ -79,7 +75,7 @@ fn of_device(device: &Device) -> Value {
 }
 
 /// Renders a mirror. Each node's entry contains the fields of its worst volume, and a list of all its volumes.
-fn of_mirror(mirror: &Mirror, status: &ClusterStatus, names: [&str; 2]) -> Value {
+fn of_mirror(mirror: &Mirror, names: [&str; 2]) -> Value {
     let fields = |device: Option<&Device>| device.map_or_else(|| json!({}), of_device);
     let nodes = At::BOTH.map(|at| {
         let Some(replica) = mirror.on(at) else { return json!({"name": names[at], "reachable": false}) };
@@ -100,7 +96,6 @@ fn of_mirror(mirror: &Mirror, status: &ClusterStatus, names: [&str; 2]) -> Value
         "vms": mirror.vms,
         "healthy": mirror.healthy(),
         "split-brain": mirror.split_brain(),
-        "compared": status.comparison(&mirror.resource).and_then(|state| state.compared),
         "nodes": nodes,
     })
 }

@@ -1,9 +1,10 @@
 //! The status as short phrases, each with a grade, for a web page to display.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 use super::{Drift, StatusReport, complete_advice, figures, text};
-use crate::answers::Answers;
 use crate::answers::{Layout, Vm};
 use crate::diagnosis::status::ClusterStatus;
 use crate::diagnosis::status::guest::GuestState;
@@ -13,7 +14,7 @@ use crate::diagnosis::status::problem::Problem;
 use crate::diagnosis::status::proof::{FencingTestStatus, State};
 use crate::diagnosis::status::under_way::Activity;
 use crate::diagnosis::status::vm::{Downtime, VmStatus};
-use crate::features::{self, Feature};
+use crate::features::{self, Panel};
 use crate::node::At;
 use crate::pair::cluster::NodeView;
 use crate::pair::drbd::mirror::{Mirror, Replica};
@@ -50,7 +51,7 @@ impl Grade {
         Graded { grade: self, text: text.into() }
     }
 
-    fn good_if(good: bool, otherwise: Self) -> Self {
+    pub(crate) fn good_if(good: bool, otherwise: Self) -> Self {
         if good { Self::Good } else { otherwise }
     }
 }
@@ -83,8 +84,8 @@ pub struct Overview {
     verdict: Graded,
     /// Whether each VM has its own mirror, which makes snapshots, rollbacks and growing possible.
     per_vm: bool,
-    has_backup: bool,
-    has_alerts: bool,
+    /// The optional sections that the answers have.
+    sections: Vec<&'static str>,
     under_way: Vec<Activity>,
     problems: Vec<ProblemOverview>,
     notices: Vec<Notice>,
@@ -93,10 +94,7 @@ pub struct Overview {
     mirrors: Graded,
     resyncs: Vec<Gauge>,
     fencing: Graded,
-    /// The witness's state, and what the loss of the witness would mean.
-    witness: Option<(Graded, String)>,
-    /// The title of each feature that has a state on the nodes, and those states.
-    features: Vec<(&'static str, Vec<Graded>)>,
+    panels: Vec<Panel>,
     fencing_warnings: Vec<String>,
     /// The cluster's fencing history; `None` if the cluster does not respond.
     fencings: Option<Vec<Graded>>,
@@ -139,11 +137,8 @@ pub(in crate::command) struct VmOverview {
     disk_numbers: Vec<u32>,
     /// The bridge of each network interface.
     cards: Vec<String>,
-    /// `None` without `backup` in the answers.
-    pub(in crate::command) backup: Option<Graded>,
-    /// How many backups there are, and when a backup was last test-booted.
-    backup_history: Option<Graded>,
-    backup_copy: Option<Graded>,
+    /// The rows that the features add to their cards.
+    rows: BTreeMap<&'static str, Vec<(&'static str, Graded)>>,
     pending: Vec<String>,
     /// Empty if no usage sample is available.
     usage: Vec<Figure>,
@@ -180,11 +175,12 @@ impl Overview {
             (second.state, second.detail) = (Grade::Idle.with("has not joined yet"), String::new());
             second.loss = Grade::Idle.with("it has no copies");
         }
+        let mut panels = status.features.panels.clone();
+        panels.sort_by_key(|panel| panel.loss.is_some());
         Self {
             verdict: grade.with(text::headline(&shown)),
             per_vm: answers.storage.layout == Layout::DrbdPerVm,
-            has_backup: answers.backup.is_some(),
-            has_alerts: answers.alerts.is_some(),
+            sections: features::sections().filter(|it| (it.is_set)(answers)).map(|it| it.key).collect(),
             under_way: status.under_way.clone(),
             problems: status.causes().map(problem).collect(),
             notices: status.notices.clone(),
@@ -193,14 +189,7 @@ impl Overview {
             mirrors: mirrors(status),
             resyncs: status.mirrors.iter().filter_map(resync).collect(),
             fencing: fencing(status),
-            witness: status.witness.as_ref().map(|witness| {
-                let state = if witness.votes() { "votes" } else { "is missing" };
-                (
-                    Grade::good_if(witness.votes(), Grade::Bad).with(format!("{} {state}", witness.address)),
-                    witness.loss.clone(),
-                )
-            }),
-            features: features::ALL.iter().filter_map(|feature| of_feature(*feature, answers, status)).collect(),
+            panels,
             fencing_warnings: status.fencing.warning.iter().chain(&status.fencing.last_level).cloned().collect(),
             fencings: status.view.as_ref().map(|view| {
                 let events = view.fencings.iter();
@@ -212,15 +201,6 @@ impl Overview {
             unplaced: status.vms.iter().filter(|vm| vm.node.is_none()).count(),
         }
     }
-}
-
-fn of_feature(feature: &dyn Feature, answers: &Answers, status: &ClusterStatus) -> Option<(&'static str, Vec<Graded>)> {
-    let state = |(name, node): (&str, &Result<NodeStatus, _>)| {
-        let row = feature.node_row(answers, Some(node.as_ref().ok()?))?;
-        Some(Grade::good_if(row.is_good, Grade::Bad).with(format!("{name}: {}", row.text?)))
-    };
-    let states: Vec<Graded> = answers.names().into_iter().zip(&status.nodes).filter_map(state).collect();
-    Some((feature.node_row(answers, None)?.title, states)).filter(|(_, states)| !states.is_empty())
 }
 
 fn member<'a>(status: &'a ClusterStatus, name: &str) -> Option<&'a NodeView> {
@@ -365,6 +345,10 @@ pub(in crate::command) fn of_vm(
     let copy = |mirror: &Mirror, at: At| {
         format!("{} on {}", mirror.on(at).map_or("unknown", |it| it.disk().name()), names[at])
     };
+    let mut rows = BTreeMap::<_, Vec<_>>::new();
+    for (_, card, label, state) in status.features.vm_rows.iter().filter(|(name, ..)| *name == vm.name) {
+        rows.entry(*card).or_default().push((*label, state.clone()));
+    }
     VmOverview {
         name: vm.name.clone(),
         state,
@@ -379,19 +363,7 @@ pub(in crate::command) fn of_vm(
             || Grade::Idle.with("unknown"),
             |it| Grade::good_if(it.healthy(), Grade::Warning).with(At::BOTH.map(|at| copy(it, at)).join(", ")),
         ),
-        backup: status.backups.iter().find(|it| it.vm == vm.name).map(|it| {
-            let is_good = it.last.is_some() && it.failed.is_none() && !it.overdue;
-            Grade::good_if(is_good, if it.excluded { Grade::Idle } else { Grade::Warning }).with(it.describe())
-        }),
-        backup_history: status.backups.iter().find(|it| it.vm == vm.name).and_then(|it| {
-            let otherwise = if it.boot_failed.is_some() { Grade::Warning } else { Grade::Idle };
-            let is_good = it.booted.is_some() && it.boot_unconfirmed.is_none() && it.boot_failed.is_none();
-            Some(Grade::good_if(is_good, otherwise).with(it.history()?))
-        }),
-        backup_copy: status.backup_copy.as_ref().map(|copy| {
-            Grade::good_if(copy.complete.is_some() && copy.failed.is_none() && !copy.overdue, Grade::Warning)
-                .with(copy.describe())
-        }),
+        rows,
         pending: vm.pending.clone(),
         usage: host
             .and_then(|at| status.nodes[at].as_ref().ok()?.sample()?.vms.remove(&vm.name))

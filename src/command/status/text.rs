@@ -10,7 +10,7 @@ use crate::diagnosis::status::loss::Loss;
 use crate::diagnosis::status::node::NodeStatus;
 use crate::diagnosis::status::problem::Problem;
 use crate::diagnosis::status::vm::{Downtime, VmStatus};
-use crate::features::witness::status::Connection;
+use crate::features::{Below, table_row as row};
 use crate::pair::drbd::{Device, Sync};
 
 /// The maximum number of differences to show; `hapair plan` shows all.
@@ -44,18 +44,7 @@ fn page(shown: &StatusReport<'_>, differences: &str) -> String {
             }
         }
     }
-    if !status.backups.is_empty() {
-        text.push_str("\nLatest backups\n");
-        for backup in &status.backups {
-            let _ = writeln!(text, "  {:14} {}", backup.vm, backup.describe());
-            if let Some(history) = backup.history() {
-                let _ = writeln!(text, "  {:14} {history}", "");
-            }
-        }
-        if let Some(copy) = &status.backup_copy {
-            let _ = writeln!(text, "  The copy is {}.", copy.describe());
-        }
-    }
+    text.extend(of_features(status, Below::Vms));
     text.push_str(&if shown.setup.answers.is_single() { "\n".to_owned() } else { redundancy(shown) });
     text.push_str(differences);
     text.push_str(&checkpoints(shown));
@@ -79,7 +68,7 @@ fn page(shown: &StatusReport<'_>, differences: &str) -> String {
 fn redundancy(shown: &StatusReport<'_>) -> String {
     let (status, mut text) = (&shown.status, fencing(shown));
     text.extend(status.move_proof.iter().map(|proof| format!("live move: {}\n", proof.describe())));
-    text.push_str(&compared(status));
+    text.extend(of_features(status, Below::Fencing));
     text.push('\n');
     let [first, second] = &status.losses;
     for (loss, other) in [(first, second), (second, first)] {
@@ -88,7 +77,7 @@ fn redundancy(shown: &StatusReport<'_>) -> String {
             text.extend(loss.obstacles.iter().chain(&loss.without_power).map(|obstacle| format!("    {obstacle}\n")));
         }
     }
-    text.extend(status.witness.iter().map(|witness| format!("{}\n", witness.loss)));
+    text.extend(of_features(status, Below::Losses));
     text
 }
 
@@ -109,20 +98,19 @@ pub(super) fn headline(shown: &StatusReport<'_>) -> String {
     }
 }
 
+fn of_features(status: &ClusterStatus, place: Below) -> impl Iterator<Item = &str> {
+    status.features.text.iter().filter(move |(below, _)| *below == place).map(|(_, text)| text.as_str())
+}
+
 /// Renders both nodes side by side.
 fn table(shown: &StatusReport<'_>) -> String {
     let answers = &shown.setup.answers;
-    let mut text = String::new();
-    let mut row = |title: &str, [first, second]: [String; 2]| {
-        let line = format!("{title:12} {first:32} {second}");
-        let _ = writeln!(text, "{}", line.trim_end());
-    };
-    row("", shown.setup.names());
+    let mut text = row("", shown.setup.names());
     let nodes = &shown.status.nodes;
     let each = |say: &dyn Fn(&NodeStatus) -> String| {
         nodes.each_ref().map(|node| node.as_ref().map_or_else(|_| "?".to_owned(), say))
     };
-    row(
+    text += &row(
         "cluster",
         [0, 1].map(|index| {
             let name = &answers.nodes[index].name;
@@ -139,28 +127,23 @@ fn table(shown: &StatusReport<'_>) -> String {
             format!("{}{dc}", view.node(name).map_or("unknown", |node| node.state_label()))
         }),
     );
-    row(
+    text += &row(
         "links",
         each(&|node| match node.links.as_slice() {
             [] => "none".to_owned(),
             links => links.iter().map(|link| format!("{} {}", link.number, link.state)).collect::<Vec<_>>().join(", "),
         }),
     );
-    if let Some(witness) = &shown.status.witness {
-        let state = |it: Option<Connection>| {
-            it.map_or_else(|| "?".to_owned(), |it| format!("{} {}", witness.address, it.name()))
-        };
-        row("witness", witness.nodes.map(state));
-    }
+    text.extend(of_features(&shown.status, Below::Links));
     if answers.storage.layout == Layout::Ocfs2 {
-        row(
+        text += &row(
             &format!("DRBD {}", answers.storage.resource),
             each(&|node| match &node.drbd.device {
                 None => "not up".to_owned(),
                 Some(device) => format!("{}, {}", device.role, device.disk),
             }),
         );
-        row(
+        text += &row(
             "",
             each(&|node| match &node.drbd.device {
                 None => String::new(),
@@ -171,7 +154,7 @@ fn table(shown: &StatusReport<'_>) -> String {
                 },
             }),
         );
-        row(
+        text += &row(
             &answers.storage.mount,
             each(&|node| match &node.mount {
                 None => "not mounted".to_owned(),
@@ -182,11 +165,11 @@ fn table(shown: &StatusReport<'_>) -> String {
     } else {
         let whole =
             |node: &NodeStatus| node.replicas.values().filter(|replica| replica.all(Device::is_in_sync)).count();
-        row("mirrors", each(&|node| format!("{} of {} healthy", whole(node), shown.status.mirrors.len())));
-        row("pool", each(&|node| node.pool.map_or("?".to_owned(), |room| format!("{} % full", room.data))));
+        text += &row("mirrors", each(&|node| format!("{} of {} healthy", whole(node), shown.status.mirrors.len())));
+        text += &row("pool", each(&|node| node.pool.map_or("?".to_owned(), |room| format!("{} % full", room.data))));
     }
-    row("hypervisor", each(&|node| node.hypervisor.clone()));
-    row(
+    text += &row("hypervisor", each(&|node| node.hypervisor.clone()));
+    text += &row(
         "memory",
         each(&|node| {
             node.memory.map_or_else(
@@ -195,13 +178,8 @@ fn table(shown: &StatusReport<'_>) -> String {
             )
         }),
     );
-    for feature in crate::features::ALL {
-        let of = |node: Option<&NodeStatus>| feature.node_row(answers, node).and_then(|it| Some((it.title, it.text?)));
-        if let Some((title, _)) = of(None) {
-            row(title, each(&|node| of(Some(node)).unwrap_or_default().1));
-        }
-    }
-    row("load", each(&|node| node.load.clone()));
+    text.extend(of_features(&shown.status, Below::Memory));
+    text += &row("load", each(&|node| node.load.clone()));
     text
 }
 
@@ -231,17 +209,6 @@ fn of_vm(vm: &VmStatus) -> String {
     };
     let fault = vm.guest.and_then(GuestState::fault).map(|fault| format!(", but {fault}")).unwrap_or_default();
     format!("{} on {node}{since}{fault}; {moves}", vm.role.to_lowercase())
-}
-
-/// Renders when the copies were last compared, using the oldest date among the mirrors.
-fn compared(status: &ClusterStatus) -> String {
-    let dates: Vec<_> = status.mirrors.iter().filter_map(|it| status.comparison(&it.resource)?.compared).collect();
-    match (dates.iter().min().map(|date| date.strftime("%F")), status.mirrors.len() - dates.len()) {
-        _ if status.mirrors.is_empty() || status.unreachable() => String::new(),
-        (None, _) => "copies: not compared yet\n".to_owned(),
-        (Some(date), 0) => format!("copies: compared on {date}\n"),
-        (Some(date), new) => format!("copies: compared on {date}; {new} of {} not yet\n", status.mirrors.len()),
-    }
 }
 
 fn fencing(shown: &StatusReport<'_>) -> String {

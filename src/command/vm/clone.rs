@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result};
 
-use super::copy::{self, Naming};
+use super::copy::{self, Description, Naming};
 use super::definition::{self, Subject};
 use super::described::refuse_other_file;
 use super::{query, unknown};
@@ -11,7 +11,6 @@ use crate::answers::{HypervisorKind, Layout, Vm, written};
 use crate::command::alone;
 use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::exit::{self, WrongUsage};
-use crate::features::backup::manifest::Description;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::refusal::Refusal;
 use crate::run::failure::refused;

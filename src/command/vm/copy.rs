@@ -1,11 +1,42 @@
 //! Builds the answers entry of a VM that is derived from another VM: restored from a backup, or cloned.
 
-use anyhow::Result;
+use std::collections::BTreeMap;
 
-use crate::answers::{Answers, Layout, edit};
+use anyhow::Result;
+use serde::{Deserialize, Serialize};
+
+use crate::answers::{Answers, edit};
 use crate::command::answers_file::{with_disk, with_vm};
-use crate::features::backup::manifest::{Description, Manifest};
-use crate::plan::variables::UEFI_VOLUME;
+
+/// The settings needed to recreate an identical VM on another pair. Backups store them as JSON.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Description {
+    /// The VM's keys and values in the answers file.
+    pub keys: Vec<(String, String)>,
+    /// Content of the VM's `definition` or `user_data` file.
+    pub file: Option<String>,
+    /// `xen` or `kvm`.
+    pub hypervisor: String,
+    /// Whether the VM's volumes were DRBD devices.
+    pub mirrored: bool,
+    pub uuid: String,
+    /// Version of the VM's machine type.
+    pub machine_version: String,
+    /// Whether the VM has a display and a guest agent channel.
+    pub screen: bool,
+    /// MAC addresses of the VM's network interfaces.
+    pub macs: Vec<String>,
+    /// The path of each volume in the VM's configuration.
+    pub paths: BTreeMap<u32, String>,
+}
+
+impl Description {
+    /// The values of all keys with the prefix `start`.
+    pub fn values<'a>(&'a self, start: &'a str) -> impl Iterator<Item = &'a str> {
+        self.keys.iter().filter(move |(key, _)| key.starts_with(start)).map(|(_, value)| value.as_str())
+    }
+}
 
 /// The identity of the new VM.
 pub(crate) struct Naming<'a> {
@@ -71,15 +102,6 @@ pub(crate) fn add(
     Ok((text, beside))
 }
 
-/// The size that each disk of a backup gets in the answers.
-pub(crate) fn disks_mib(answers: &Answers, manifest: &Manifest) -> Vec<u64> {
-    // A mirror is slightly larger than the size in the answers. Subtracting 1 MiB gives a mirror of exactly the old
-    // size.
-    let mirrored = manifest.description.mirrored && answers.storage.layout == Layout::DrbdPerVm;
-    let mib = |bytes: u64| if mirrored { (bytes >> 20).saturating_sub(1) } else { bytes.div_ceil(1 << 20) };
-    manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME).map(|volume| mib(volume.bytes)).collect()
-}
-
 fn is_uuid(line: &str) -> bool {
     let line = line.trim();
     (line.starts_with("<uuid>") && line.ends_with("</uuid>"))
@@ -88,12 +110,11 @@ fn is_uuid(line: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
     use std::path::Path;
 
     use super::*;
     use crate::answers::{Secret, Vm, load, written};
-    use crate::features::backup::manifest::Volume;
+    use crate::features::backup::manifest::{Manifest, Volume};
     use crate::plan::variables::volume_mib;
 
     const PAIR: &str = "cluster: office\nnodes:\n  - { name: a, ssh: root@a, address: 10.0.0.1 }\n  - { name: b, ssh: root@b, address: 10.0.0.2 }\n\
@@ -123,7 +144,7 @@ mod tests {
             .collect();
         let manifest = Manifest { description, vms: None, volumes, tree: None, config: String::new() };
         let pair = read(PAIR, None);
-        let (text, file) = add(&pair, PAIR, &manifest.description, &disks_mib(&pair, &manifest), naming).expect("a VM");
+        let (text, file) = add(&pair, PAIR, &manifest.description, &manifest.disks_mib(&pair), naming).expect("a VM");
         read(&text, file).vms.remove(0)
     }
 

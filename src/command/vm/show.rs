@@ -15,14 +15,20 @@ use crate::run::setup::Setup;
 use crate::ui::report::Format;
 
 /// One line of the text output and one field of the JSON output. The line is omitted if `text` is empty.
-struct Property {
+#[derive(Debug, Clone)]
+pub(crate) struct Property {
     label: &'static str,
     text: String,
     key: &'static str,
     value: Value,
 }
 
-fn property(label: &'static str, text: impl Into<String>, key: &'static str, value: impl serde::Serialize) -> Property {
+pub(crate) fn property(
+    label: &'static str,
+    text: impl Into<String>,
+    key: &'static str,
+    value: impl serde::Serialize,
+) -> Property {
     Property { label, text: text.into(), key, value: json!(value) }
 }
 
@@ -44,13 +50,12 @@ pub fn run(setup: &Setup, name: &str, format: Format) -> Result<()> {
     ];
     let id = crate::diagnosis::status::vm::id(&status.nodes, name);
     all.extend(answers.vm(name).into_iter().flat_map(|own| [hardware(answers, own, &id), policy(own)]).flatten());
-    let backup = status.backups.iter().find(|it| it.vm == name);
     all.extend([
         property("addresses", row.addresses_text(), "addresses", &row.addresses),
         property("snapshots", row.snapshots_text(), "snapshots", &row.snapshots),
-        property("latest backup", seen.backup.map(|it| it.text).unwrap_or_default(), "backup", backup),
-        property("waits for a restart", vm.pending.join("; "), "pending", &vm.pending),
     ]);
+    all.extend(status.features.vm_properties.iter().filter(|(vm, _)| vm == name).map(|(_, it)| it.clone()));
+    all.push(property("waits for a restart", vm.pending.join("; "), "pending", &vm.pending));
     if format == Format::Json {
         let fields: Value = all.into_iter().map(|it| (it.key, it.value)).collect();
         return print_json(&format!("{fields:#}\n"));

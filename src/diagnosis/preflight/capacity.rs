@@ -2,6 +2,7 @@
 
 use super::{Evidence, Finding};
 use crate::answers::{HypervisorKind, Vm, VmSource};
+use crate::features;
 use crate::node::At;
 
 /// Memory that a small KVM host without guests needs, in MiB. The size of Xen's dom0 is in the answers file instead.
@@ -95,17 +96,11 @@ fn memory(e: &Evidence<'_>, found: &mut Vec<Finding>) {
             let next = "add memory to the machine, give the VMs less, or run fewer VMs";
             let finding = Finding::error("memory", Some(e.name(at)), what, next);
             found.push(Finding { error: refuses + own > has, ..finding });
-        } else if let Some(backup) = &e.answers.backup {
+        } else if has > 0 {
             // dom0 can't grow; a KVM host can use all memory that the guests leave free.
             let left = if e.uses_xen() { own } else { has.saturating_sub(vms) }.saturating_sub(HOST_MIB / 2);
-            if has > 0 && left < backup.memory_mib {
-                let what = format!(
-                    "about {left} MiB are left for a backup beside all VMs, and it may take {} MiB",
-                    backup.memory_mib
-                );
-                let next = "give the node more memory (under Xen: hypervisor.dom0_memory); otherwise backups of large disks fail, but no guest does";
-                found.push(Finding::warning("memory", Some(e.name(at)), what, next));
-            }
+            found
+                .extend(features::ALL.iter().filter_map(|feature| feature.memory_warning(e.answers, e.name(at), left)));
         }
     }
 }

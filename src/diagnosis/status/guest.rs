@@ -124,7 +124,8 @@ pub(super) fn problems(seen: CheckContext<'_>) -> Vec<Problem> {
             );
         }
         let vms = seen.vms_on(name);
-        let watched = vms.iter().filter(|vm| vm.guest == Some(GuestState::IO_ERROR) || !node.backup_pauses(&vm.name));
+        let watched =
+            vms.iter().filter(|vm| vm.guest == Some(GuestState::IO_ERROR) || !node.is_paused_on_purpose(&vm.name));
         found.extend(watched.filter_map(|vm| not_running(name, &vm.name, vm.guest?, xen)));
         for vm in seen.vms.iter().map(|vm| &vm.name).filter(|vm| node.notes.contains_key(&format!("forced-stop-{vm}")))
         {

@@ -10,7 +10,7 @@ use super::memory::{self, Memory};
 use super::pending::{self, Domain};
 use super::replicas::{self, Replicas};
 use crate::answers::{Answers, HypervisorKind, Layout};
-use crate::features::witness::status::Connection;
+use crate::features;
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd, Pair, TransportError};
 use crate::pair::cluster::scheduler::Forecast;
@@ -57,8 +57,6 @@ pub struct NodeStatus {
     pub cluster: Result<ClusterView, String>,
     /// The cluster's links from this node.
     pub links: Vec<Link>,
-    /// `None` if the answers have no witness.
-    pub witness: Option<Connection>,
     /// What the node has answered to each query, for the features that evaluate their own queries.
     pub outputs: Outputs,
     /// `xen`, `kvm`, `qemu` (emulation) or `none`.
@@ -111,7 +109,7 @@ impl NodeStatus {
         all.extend(guest::read(answers.hypervisor.kind).map(|read| ("guests", read)));
         all.extend((answers.hypervisor.kind == HypervisorKind::Kvm).then(|| ("domains", pending::read())));
         all.push(("hardware", Hardware::read()));
-        all.extend(crate::features::ALL.iter().flat_map(|feature| feature.status_reads(answers, at)));
+        all.extend(features::ALL.iter().flat_map(|feature| feature.status_reads(answers, at)));
         // Read the notes after the guests, because a backup writes its note before it pauses a guest.
         all.push(notes());
         let mut node = Self::parse(answers, &pair.at(at).read_named(all)?);
@@ -140,14 +138,13 @@ impl NodeStatus {
         self.guests.as_ref()?.as_ref().err().map(String::as_str)
     }
 
-    /// Whether a backup may have paused this guest for its snapshots, which lasts a minute at most.
-    pub fn backup_pauses(&self, vm: &str) -> bool {
-        let since = self.notes.get(&format!("backup-paused-{vm}")).and_then(|time| self.seconds_since(time));
-        since.is_some_and(|seconds| (0..75).contains(&seconds))
+    /// Whether hapair itself may have paused this guest for a moment.
+    pub(super) fn is_paused_on_purpose(&self, vm: &str) -> bool {
+        features::ALL.iter().any(|feature| feature.pauses(self, vm))
     }
 
     /// Seconds elapsed since `time` (a Unix timestamp), by this node's clock.
-    pub(super) fn seconds_since(&self, time: &str) -> Option<i64> {
+    pub(crate) fn seconds_since(&self, time: &str) -> Option<i64> {
         self.notes.get("now")?.parse::<i64>().ok()?.checked_sub(time.parse().ok()?)
     }
 
@@ -190,7 +187,6 @@ impl NodeStatus {
             mount: Mount::find(&outputs["mounts"].text(), &answers.storage.mount),
             cluster: health::cluster_view(&outputs["cluster"]).map(|view| with_real_standby(view, &cib)),
             links: corosync::links(&outputs["links"].text()),
-            witness: outputs.get("witness").map(Connection::parse),
             outputs: outputs.clone(),
             hypervisor: outputs["hypervisor"].line(),
             load: outputs["load"].line().split_whitespace().take(3).collect::<Vec<_>>().join(" "),
@@ -225,7 +221,7 @@ pub fn reads(answers: &Answers) -> Reads {
         ("printed-keys", secrets::public_keys_query()),
     ];
     reads.extend((answers.storage.layout == Layout::DrbdPerVm).then(|| ("pool", usage::read())));
-    reads.extend(answers.witness.as_ref().map(|_| ("witness", Cmd::read(Connection::QUERY))));
+    reads.extend(features::ALL.iter().flat_map(|feature| feature.quick_status_reads(answers)));
     reads
 }
 

@@ -21,19 +21,11 @@ pub struct Notice {
     pub next: &'static str,
 }
 
-pub(super) fn all(seen: CheckContext<'_>) -> Vec<Notice> {
+pub(super) fn of_updates(seen: CheckContext<'_>) -> Vec<Notice> {
     let mut notices = Vec::new();
     let mut add = |name, node: Option<&str>, what: String, next| {
         notices.push(Notice { name, node: node.map(str::to_owned), what, next });
     };
-    if seen.answers.backup.is_none() {
-        let what = "the VMs are not backed up, and a mirror copies every deletion and every damaged file at once";
-        add("no-backups", None, what.to_owned(), "add `backup` to the answers, then run `hapair install`");
-    }
-    if seen.answers.alerts.is_none() {
-        let what = "no alerts are set up, so nobody is told when a disk or a node fails";
-        add("no-alerts", None, what.to_owned(), "add `alerts` to the answers, then run `hapair install`");
-    }
     for (name, node) in seen.reached() {
         let packages: BTreeSet<&str> =
             node.notes.get("security-updates").into_iter().flat_map(|names| names.split_whitespace()).collect();

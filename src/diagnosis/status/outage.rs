@@ -56,7 +56,7 @@ pub(super) fn downtime(seen: CheckContext<'_>, vm: &VmStatus) -> Option<Downtime
         return At::BOTH.into_iter().all(|at| guest_on(at).is_none()).then_some(Downtime::Off);
     };
     let copy = seen.mirror_of(&vm.name).and_then(|mirror| mirror.on(host));
-    let is_saved = seen.node(host).is_some_and(|node| node.backup_pauses(&vm.name));
+    let is_saved = seen.node(host).is_some_and(|node| node.is_paused_on_purpose(&vm.name));
     match vm.guest {
         _ if copy.is_some_and(|copy| copy.devices().any(|device| device.is_suspended)) => Some(Downtime::Frozen),
         Some(GuestState::Crashed) => Some(Downtime::Off),

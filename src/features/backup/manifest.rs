@@ -1,13 +1,15 @@
 //! The manifest of a backup (docs/backup-format.md). Anyone with write access to the repository can write a manifest,
 //! so its content is untrusted.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use serde::{Deserialize, Serialize};
 
 use super::protocol::{RepositoryChoice, TPM_FILE};
 use crate::answers::load::value;
+use crate::answers::{Answers, Layout};
+use crate::command::vm::copy::Description;
+use crate::plan::variables::UEFI_VOLUME;
 
 /// Maximum size of a manifest in bytes.
 pub(crate) const MAX_MANIFEST_BYTES: usize = 1 << 20;
@@ -58,35 +60,7 @@ const KEYS: [&str; 36] = [
     "backup",
 ];
 
-/// The settings needed to recreate an identical VM on another pair.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Description {
-    /// The VM's keys and values in the answers file.
-    pub keys: Vec<(String, String)>,
-    /// Content of the VM's `definition` or `user_data` file.
-    pub file: Option<String>,
-    /// `xen` or `kvm`.
-    pub hypervisor: String,
-    /// Whether the VM's volumes were DRBD devices.
-    pub mirrored: bool,
-    pub uuid: String,
-    /// Version of the VM's machine type.
-    pub machine_version: String,
-    /// Whether the VM has a display and a guest agent channel.
-    pub screen: bool,
-    /// MAC addresses of the VM's network interfaces.
-    pub macs: Vec<String>,
-    /// The path of each volume in the VM's configuration.
-    pub paths: BTreeMap<u32, String>,
-}
-
 impl Description {
-    /// The values of all keys with the prefix `start`.
-    pub fn values<'a>(&'a self, start: &'a str) -> impl Iterator<Item = &'a str> {
-        self.keys.iter().filter(move |(key, _)| key.starts_with(start)).map(|(_, value)| value.as_str())
-    }
-
     fn check(&self) -> Result<()> {
         let is_uuid = self.uuid.split('-').map(str::len).eq([8, 4, 4, 4, 12])
             && self.uuid.chars().all(|c| c == '-' || c.is_ascii_hexdigit());
@@ -192,6 +166,15 @@ impl Manifest {
             "hapair-backup 2\ndescription {description}\nvms {}\n{volumes}tree {tree}\nconfig\n{config}",
             vms.join(" ")
         )
+    }
+
+    /// The size that each disk gets in the answers.
+    pub(crate) fn disks_mib(&self, answers: &Answers) -> Vec<u64> {
+        // A mirror is slightly larger than the size in the answers. Subtracting 1 MiB gives a mirror of exactly the old
+        // size.
+        let mirrored = self.description.mirrored && answers.storage.layout == Layout::DrbdPerVm;
+        let mib = |bytes: u64| if mirrored { (bytes >> 20).saturating_sub(1) } else { bytes.div_ceil(1 << 20) };
+        self.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME).map(|volume| mib(volume.bytes)).collect()
     }
 
     /// Fails if the manifest is damaged, contains something that no backup writes, or comes from a later release.

@@ -3,51 +3,57 @@
 
 use jiff::Timestamp;
 use serde::Serialize;
+use serde_json::json;
 
 use crate::answers::Schedule;
+use crate::command::status::overview::{Grade, Graded};
+use crate::command::status::prometheus::Gauges;
+use crate::command::vm::show::property;
 use crate::diagnosis::status::CheckContext;
+use crate::diagnosis::status::notice::Notice;
 use crate::diagnosis::status::problem::{Kind, Problem};
+use crate::features::{Below, Report};
 
 /// The backups of one VM.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct BackupStatus {
-    pub vm: String,
+struct BackupStatus {
+    vm: String,
     /// When the latest backup was made.
-    pub last: Option<Timestamp>,
+    last: Option<Timestamp>,
     /// The error of a failed attempt after the latest backup.
-    pub failed: Option<String>,
+    failed: Option<String>,
     /// Whether the latest backup is older than the schedule allows.
-    pub overdue: bool,
+    overdue: bool,
     /// Whether the VM can be backed up, which requires that hapair knows its disks.
-    pub possible: bool,
+    possible: bool,
     /// Whether the VM has `backup: never`.
-    pub excluded: bool,
+    excluded: bool,
     /// The number of backups in the repository, as last counted by the nodes.
-    pub count: Option<u64>,
+    count: Option<u64>,
     /// When the oldest backup was made.
-    pub oldest: Option<Timestamp>,
+    oldest: Option<Timestamp>,
     /// When a backup was last test-booted.
-    pub booted: Option<Timestamp>,
+    booted: Option<Timestamp>,
     /// When a later test boot ended without an answer from the guest, although the guest kept writing to its disk.
-    pub boot_unconfirmed: Option<Timestamp>,
+    boot_unconfirmed: Option<Timestamp>,
     /// The error of a scheduled test boot that failed after `booted` and `boot_unconfirmed`.
-    pub boot_failed: Option<String>,
+    boot_failed: Option<String>,
 }
 
 /// The state of the secondary backup repository.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct CopyStatus {
+struct CopyStatus {
     /// The secondary repository contains every backup made before this time.
-    pub complete: Option<Timestamp>,
+    complete: Option<Timestamp>,
     /// The error of a failed copy attempt after `complete`.
-    pub failed: Option<String>,
+    failed: Option<String>,
     /// Whether the secondary repository lags by more than the schedule allows.
-    pub overdue: bool,
+    overdue: bool,
 }
 
 impl CopyStatus {
     /// Describes the state for display.
-    pub fn describe(&self) -> String {
+    fn describe(&self) -> String {
         let complete = self
             .complete
             .map_or_else(|| "not made yet".to_owned(), |time| format!("complete as of {}", crate::time::show(time)));
@@ -57,7 +63,7 @@ impl CopyStatus {
 
 impl BackupStatus {
     /// Describes the latest backup for display.
-    pub fn describe(&self) -> String {
+    fn describe(&self) -> String {
         let last = match self.last {
             _ if !self.possible => return "not possible, since it has a configuration of your own".to_owned(),
             Some(time) => crate::time::show(time),
@@ -68,7 +74,7 @@ impl BackupStatus {
     }
 
     /// Describes the number of backups and the last test boot; `None` if there is no backup.
-    pub fn history(&self) -> Option<String> {
+    fn history(&self) -> Option<String> {
         self.last?;
         let kept = self
             .count
@@ -83,6 +89,21 @@ impl BackupStatus {
         };
         Some(format!("{}{booted}", kept.unwrap_or_default()))
     }
+
+    /// The rows of the VM's page.
+    fn rows(&self, copy: Option<&CopyStatus>) -> Vec<(&'static str, Graded)> {
+        let is_good = self.last.is_some() && self.failed.is_none() && !self.overdue;
+        let latest = Grade::good_if(is_good, if self.excluded { Grade::Idle } else { Grade::Warning });
+        let mut rows = vec![("Latest", latest.with(self.describe()))];
+        let boots = self.booted.is_some() && self.boot_unconfirmed.is_none() && self.boot_failed.is_none();
+        let all = Grade::good_if(boots, if self.boot_failed.is_some() { Grade::Warning } else { Grade::Idle });
+        rows.extend(self.history().map(|history| ("All", all.with(history))));
+        if let Some(copy) = copy {
+            let is_good = copy.complete.is_some() && copy.failed.is_none() && !copy.overdue;
+            rows.push(("Copy", Grade::good_if(is_good, Grade::Warning).with(copy.describe())));
+        }
+        rows
+    }
 }
 
 /// The newer of the two nodes' notes called `name`, split into its timestamp and the remaining text.
@@ -95,7 +116,7 @@ fn latest<'a>(seen: CheckContext<'a>, name: &str) -> Option<(i64, &'a str)> {
 }
 
 /// The backup status of each VM; empty without `backup` in the answers.
-pub(crate) fn all(seen: CheckContext<'_>) -> Vec<BackupStatus> {
+fn all(seen: CheckContext<'_>) -> Vec<BackupStatus> {
     let Some(backup) = &seen.answers.backup else { return Vec::new() };
     let time = |name: &str| latest(seen, name).map(|(time, _)| time);
     let of = |vm: &crate::diagnosis::status::vm::VmStatus| {
@@ -138,13 +159,58 @@ fn hours_since(seen: CheckContext<'_>, name: &str) -> i64 {
 }
 
 /// The state of the secondary repository; `None` without `backup.copy` in the answers.
-pub(crate) fn copy(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Option<CopyStatus> {
+fn copy(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Option<CopyStatus> {
     seen.answers.backup.as_ref()?.copy.as_ref()?;
     let complete = latest(seen, "backup-copied").map(|(time, _)| time);
     let failed = latest(seen, "backup-copy-failed").filter(|(time, _)| Some(*time) >= complete);
     // The nodes update the secondary repository at least once a day.
     let overdue = backups.iter().any(|it| it.last.is_some()) && hours_since(seen, "backup-copied") >= 36;
     Some(CopyStatus { complete: timestamp(complete), failed: failed.map(|(_, why)| why.to_owned()), overdue })
+}
+
+pub(super) fn report(seen: CheckContext<'_>, report: &mut Report) {
+    if seen.answers.backup.is_none() {
+        let what = "the VMs are not backed up, and a mirror copies every deletion and every damaged file at once";
+        let next = "add `backup` to the answers, then run `hapair install`";
+        // Listed first, because it is the only notice about losing data.
+        report.notices.insert(0, Notice { name: "no-backups", node: None, what: what.to_owned(), next });
+    }
+    let backups = all(seen);
+    let (copy, mut lines) = (copy(seen, &backups), Vec::new());
+    for vm in seen.vms.iter().map(|vm| &vm.name) {
+        let backup = backups.iter().find(|backup| backup.vm == *vm);
+        let latest = backup.map(BackupStatus::describe).unwrap_or_default();
+        report.vm_properties.push((vm.clone(), property("latest backup", &latest, "backup", backup)));
+        let Some(backup) = backup else { continue };
+        lines.push(format!("  {vm:14} {latest}\n"));
+        lines.extend(backup.history().map(|history| format!("  {:14} {history}\n", "")));
+        let rows = backup.rows(copy.as_ref()).into_iter();
+        report.vm_rows.extend(rows.map(|(label, state)| (vm.clone(), "backup", label, state)));
+    }
+    if !lines.is_empty() {
+        lines.extend(copy.iter().map(|copy| format!("  The copy is {}.\n", copy.describe())));
+        report.text.push((Below::Vms, format!("\nLatest backups\n{}", lines.concat())));
+    }
+    report.json.extend([(String::new(), "backups", json!(backups)), (String::new(), "backup_copy", json!(copy))]);
+    report.problems.extend(problems(seen, &backups));
+}
+
+pub(super) fn add_metrics(seen: CheckContext<'_>, gauges: &mut Gauges<'_>) {
+    let backups = all(seen);
+    gauges.help.extend([
+        ("backup_timestamp_seconds", "When the latest backup of the VM was taken."),
+        ("backup_boot_timestamp_seconds", "When a backup of the VM has last booted, as a test."),
+        ("backup_copy_timestamp_seconds", "The second repository has every backup from before this time."),
+    ]);
+    for (vm, time) in backups.iter().filter_map(|backup| Some((&backup.vm, backup.last?))) {
+        gauges.set("backup_timestamp_seconds", &[("vm", vm)], time.as_second());
+    }
+    for (vm, time) in backups.iter().filter_map(|backup| Some((&backup.vm, backup.booted?))) {
+        gauges.set("backup_boot_timestamp_seconds", &[("vm", vm)], time.as_second());
+    }
+    if let Some(time) = copy(seen, &backups).and_then(|copy| copy.complete) {
+        gauges.set("backup_copy_timestamp_seconds", &[], time.as_second());
+    }
 }
 
 /// Problems with the repositories and the backups in them.
@@ -177,7 +243,7 @@ fn repository_problems(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
     found
 }
 
-pub(crate) fn problems(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Problem> {
+fn problems(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Problem> {
     let note = |name: &str| seen.reached().find_map(|(node, status)| Some((node, status.notes.get(name)?)));
     let mut found = Vec::new();
     // Report all overdue backups as one problem, because they usually have the same cause.

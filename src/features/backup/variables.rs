@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::config::{COPY, PairConfig};
-use super::manifest::Description;
 use super::protocol::{TPM_FILE, tpm_file};
 use crate::answers::{Answers, Backup, Destination, HypervisorKind, Layout, Repository, Vm, written};
+use crate::command::vm::copy::Description;
 use crate::pair::guest::{Guest, Language};
 use crate::pair::lvm::GROUP;
 use crate::pair::vm_id::VmId;

@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result};
 use serde_json::json;
 
 use super::comparison::Comparison;
+use super::status::comparison;
 use crate::answers::{Answers, Layout};
 use crate::command::operation::{Consent, Operation, Options, Runner, node_named};
 use crate::command::recover::split_brain::check_vm;
@@ -45,7 +46,7 @@ pub fn run(setup: &Setup, vm: Option<&str>, keep: &str, options: &Options<'_>) -
     let preview = Some(preview(&resource, &shown, answers.names()[keep]));
     let operation = Operation::load(setup, &invocation)?;
     let summary = Box::new(|changed: usize| {
-        let after = ClusterStatus::query(answers, &session.pair).comparison(&resource).unwrap_or_default();
+        let after = comparison(&ClusterStatus::query(answers, &session.pair).nodes, &resource).unwrap_or_default();
         let mut lines = (operation.summary)(changed)?;
         if after.rewritten > 0 {
             lines.push(format!(
@@ -62,7 +63,7 @@ fn propose(answers: &Answers, status: &ClusterStatus, resource: &str, keep: At) 
     let refuse = |what: String, next: &str| Err(refused(None, what, next).into());
     let names = answers.names();
     let mirror = status.mirrors.iter().find(|mirror| mirror.resource == resource).context("it has no mirror")?;
-    let Some(found) = status.comparison(resource).filter(|found| found.blocks > 0) else {
+    let Some(found) = comparison(&status.nodes, resource).filter(|found| found.blocks > 0) else {
         let next = "nothing was changed; `hapair-verify` on a node compares them now";
         return refuse(format!("no difference between the copies of {resource} is recorded"), next);
     };

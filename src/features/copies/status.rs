@@ -4,14 +4,32 @@ use super::comparison::{Comparison, RECORD};
 use crate::diagnosis::status::CheckContext;
 use crate::diagnosis::status::node::NodeStatus;
 use crate::diagnosis::status::problem::{Kind, Problem};
+use crate::features::{Below, Report};
 use crate::node::{At, TransportError};
 use crate::pair::drbd::Connection;
 use crate::pair::drbd::mirror::Mirror;
 
 /// The newer of the two nodes' comparison records for `resource`.
-pub(crate) fn comparison(nodes: &[Result<NodeStatus, TransportError>; 2], resource: &str) -> Option<Comparison> {
+pub(super) fn comparison(nodes: &[Result<NodeStatus, TransportError>; 2], resource: &str) -> Option<Comparison> {
     let lines = nodes.iter().flatten().filter_map(|node| node.notes.get(&format!("{RECORD}{resource}")));
     lines.filter_map(|line| serde_json::from_str::<Comparison>(line).ok()).max_by_key(|state| state.revision)
+}
+
+/// Reports when the copies were last compared. The text has the oldest date among the mirrors.
+pub(super) fn report(seen: CheckContext<'_>, report: &mut Report) {
+    let mut dates = Vec::new();
+    for (index, mirror) in seen.mirrors.iter().enumerate() {
+        let date = comparison(seen.nodes, &mirror.resource).and_then(|state| state.compared);
+        report.json.push((format!("/mirrors/{index}"), "compared", serde_json::json!(date)));
+        dates.extend(date);
+    }
+    let text = match (dates.iter().min().map(|date| date.strftime("%F")), seen.mirrors.len() - dates.len()) {
+        _ if seen.mirrors.is_empty() || seen.reached().next().is_none() => return,
+        (None, _) => "copies: not compared yet\n".to_owned(),
+        (Some(date), 0) => format!("copies: compared on {date}\n"),
+        (Some(date), new) => format!("copies: compared on {date}; {new} of {} not yet\n", seen.mirrors.len()),
+    };
+    report.text.push((Below::Fencing, text));
 }
 
 pub(crate) fn problem(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Problem> {

@@ -3,12 +3,12 @@
 use super::settings::LEFT;
 use super::settings::{HOLD, LOGIN_ADVICE, LOGIN_FAILURE, Reading, Settings};
 use crate::answers::{Answers, UpsLink};
+use crate::command::status::overview::Grade;
 use crate::command::status::prometheus::Gauges;
 use crate::diagnosis::status::CheckContext;
-use crate::diagnosis::status::ClusterStatus;
 use crate::diagnosis::status::node::NodeStatus;
 use crate::diagnosis::status::problem::{Kind, Problem};
-use crate::features::NodeRow;
+use crate::features::{Below, Panel, Report, table_row};
 use crate::node::named::Reads;
 use crate::node::{At, Cmd, Output};
 
@@ -98,18 +98,23 @@ pub(crate) fn add_problems(seen: CheckContext<'_>, found: &mut Vec<Problem>) {
     }
 }
 
-pub(super) fn node_row(answers: &Answers, node: Option<&NodeStatus>) -> NodeRow {
-    let ups = node.and_then(UpsStatus::of);
-    let reading = ups.as_ref().and_then(|ups| ups.reading.as_ref().ok());
-    NodeRow {
-        title: "UPS",
-        text: (!answers.ups.is_empty()).then(|| ups.iter().map(UpsStatus::describe).collect()),
-        is_good: reading.is_some_and(|reading| !reading.on_battery && !reading.worn),
-        json: ("ups", serde_json::json!(reading)),
+pub(super) fn report(seen: CheckContext<'_>, report: &mut Report) {
+    let (mut cells, mut states) = (["?", "?"].map(String::from), Vec::new());
+    for (at, node) in At::BOTH.into_iter().filter_map(|at| Some((at, seen.node(at)?))) {
+        let ups = UpsStatus::of(node);
+        let reading = ups.as_ref().and_then(|ups| ups.reading.as_ref().ok());
+        let is_good = reading.is_some_and(|reading| !reading.on_battery && !reading.worn);
+        cells[at] = ups.iter().map(UpsStatus::describe).collect();
+        states.push(Grade::good_if(is_good, Grade::Bad).with(format!("{}: {}", seen.names[at], cells[at])));
+        report.json.push((format!("/nodes/{}", at.index()), "ups", serde_json::json!(reading)));
+    }
+    if !seen.answers.ups.is_empty() {
+        report.text.push((Below::Memory, table_row("UPS", cells)));
+        report.panels.extend((!states.is_empty()).then_some(Panel { title: "UPS", states, loss: None }));
     }
 }
 
-pub(super) fn add_metrics(answers: &Answers, status: &ClusterStatus, gauges: &mut Gauges<'_>) {
+pub(super) fn add_metrics(seen: CheckContext<'_>, gauges: &mut Gauges<'_>) {
     gauges.help.extend([
         ("ups_up", "Whether the node can read its UPS."),
         ("ups_on_battery", "Whether the mains of the node's UPS have failed."),
@@ -117,8 +122,8 @@ pub(super) fn add_metrics(answers: &Answers, status: &ClusterStatus, gauges: &mu
         ("ups_charge_ratio", "How full its battery is."),
         ("ups_runtime_seconds", "How long its battery would last."),
     ]);
-    for (name, node) in answers.names().into_iter().zip(&status.nodes) {
-        let (labels, Some(ups)) = ([("node", name)], node.as_ref().ok().and_then(UpsStatus::of)) else { continue };
+    for (name, node) in seen.reached() {
+        let (labels, Some(ups)) = ([("node", name)], UpsStatus::of(node)) else { continue };
         gauges.flag("ups_up", &labels, ups.reading.is_ok());
         let Ok(reading) = ups.reading else { continue };
         gauges.flag("ups_on_battery", &labels, reading.on_battery);

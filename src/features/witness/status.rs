@@ -1,13 +1,19 @@
 //! The witness, as the nodes see it. Only the nodes' view matters, so hapair does not query the witness itself.
 
 use serde::Serialize;
+use serde_json::{Value, json};
 
 use crate::answers::{Answers, FencingMethod};
+use crate::command::node::{NodeOperation, Preconditions, refusal};
+use crate::command::status::overview::Grade;
+use crate::command::status::prometheus::Gauges;
 use crate::diagnosis::status::CheckContext;
 use crate::diagnosis::status::problem::{Kind, Problem};
+use crate::features::{Below, Panel, Report, table_row};
 use crate::node::{At, Output};
 use crate::pair::cluster::NodeView;
 use crate::pair::quorum::{LAST_NODE, NO_VOTE, WITHOUT_WITNESS};
+use crate::run::failure::Failure;
 
 /// A node's connection to the witness.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -44,26 +50,9 @@ impl Connection {
     }
 }
 
-/// The state of the witness.
-#[derive(Debug, Clone, Serialize)]
-pub struct WitnessStatus {
-    /// The address at which the nodes reach the witness.
-    pub address: String,
-    /// `None` for a node on which the cluster is not known to run.
-    pub nodes: [Option<Connection>; 2],
-    /// Describes the consequences of losing the witness, or of a loss that has already happened.
-    pub loss: String,
-}
-
-impl WitnessStatus {
-    /// Whether every node that runs the cluster is connected to the witness.
-    pub fn votes(&self) -> bool {
-        self.nodes.iter().any(Option::is_some) && self.nodes.iter().flatten().all(|it| *it == Connection::Connected)
-    }
-}
-
+/// `None` for a node on which the cluster is not known to run.
 fn connection(seen: CheckContext<'_>, at: At) -> Option<Connection> {
-    seen.node(at).filter(|node| node.cluster.is_ok())?.witness
+    seen.node(at).filter(|node| node.cluster.is_ok())?.outputs.get("witness").map(Connection::parse)
 }
 
 /// Describes what a node does when it loses quorum.
@@ -86,11 +75,11 @@ fn is_independent(seen: CheckContext<'_>, at: At) -> bool {
     has_marker_file(seen, at, WITHOUT_WITNESS) || has_marker_file(seen, at, LAST_NODE)
 }
 
-pub(crate) fn status(seen: CheckContext<'_>) -> Option<WitnessStatus> {
-    let (address, effect) = (seen.answers.witness.as_ref()?.address.clone(), without_quorum(seen.answers));
-    let nodes = At::BOTH.map(|at| connection(seen, at));
+/// Describes the consequences of losing the witness, or of a loss that has already happened.
+fn loss(seen: CheckContext<'_>, nodes: [Option<Connection>; 2]) -> String {
+    let effect = without_quorum(seen.answers);
     let last = At::BOTH.into_iter().find(|at| has_marker_file(seen, *at, LAST_NODE));
-    let loss = match (last, &seen.answers.fencing.method) {
+    match (last, &seen.answers.fencing.method) {
         (Some(at), _) => format!("{} does not need the witness while its peer is down", seen.names[at]),
         _ if is_suspended(seen) => {
             "until the witness answers, the nodes fence each other by their devices alone".to_owned()
@@ -101,8 +90,54 @@ pub(crate) fn status(seen: CheckContext<'_>) -> Option<WitnessStatus> {
         }
         _ => "if the witness is lost: the VMs keep running, and the nodes fence each other by their devices alone"
             .to_owned(),
+    }
+}
+
+pub(super) fn report(seen: CheckContext<'_>, report: &mut Report) {
+    let Some(address) = seen.answers.witness.as_ref().map(|witness| &witness.address) else {
+        return report.json.push((String::new(), "witness", Value::Null));
     };
-    Some(WitnessStatus { address, nodes, loss })
+    let nodes = At::BOTH.map(|at| connection(seen, at));
+    let loss = loss(seen, nodes);
+    report.json.push((String::new(), "witness", json!({"address": address, "nodes": nodes, "loss": loss})));
+    let cells = nodes.map(|it| it.map_or_else(|| "?".to_owned(), |it| format!("{address} {}", it.name())));
+    report.text.extend([(Below::Links, table_row("witness", cells)), (Below::Losses, format!("{loss}\n"))]);
+    let votes = nodes.iter().any(Option::is_some) && nodes.iter().flatten().all(|it| *it == Connection::Connected);
+    let state = if votes {
+        Grade::Good.with(format!("{address} votes"))
+    } else {
+        Grade::Bad.with(format!("{address} is missing"))
+    };
+    report.panels.push(Panel { title: "Witness", states: vec![state], loss: Some(loss) });
+}
+
+pub(super) fn add_metrics(seen: CheckContext<'_>, gauges: &mut Gauges<'_>) {
+    gauges.help.push(("witness_up", "Whether the node is connected to the witness."));
+    for at in At::BOTH.into_iter().filter(|_| seen.answers.witness.is_some()) {
+        if let Some(connection) = connection(seen, at) {
+            gauges.flag("witness_up", &[("node", seen.names[at])], connection == Connection::Connected);
+        }
+    }
+}
+
+/// The name of [`check_node_operation`] for `--ignore`.
+pub(super) const CHECK: &str = "witness";
+
+/// Checks that the peer keeps quorum when the node goes down. A standby alone takes no vote away.
+pub(super) fn check_node_operation(checks: &mut Preconditions<'_>, request: NodeOperation) -> Result<(), Failure> {
+    let Preconditions { setup, status, at, name, peer, .. } = *checks;
+    let vote = connection(status.context(&setup.answers), at.peer());
+    if setup.answers.witness.is_none() || vote != Some(Connection::Disconnected) {
+        return Ok(());
+    }
+    let what = format!(
+        "{peer} lacks the witness's vote: if {name} then lost its power, its VMs could not fail over to {peer}"
+    );
+    match request {
+        NodeOperation::Reboot => Err(refusal(what)),
+        NodeOperation::Drain => checks.require(CHECK, &[what], &format!("{name} must stay up")),
+        NodeOperation::Resume => Ok(()),
+    }
 }
 
 /// The obstacle to failover if the survivor lacks the witness's vote.

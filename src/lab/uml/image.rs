@@ -115,13 +115,14 @@ pub(super) fn seed(folder: &Path, spec: &MachineSpec, machine: Machine, network:
     pack(folder, &spec.names[machine.index()], &interfaces, &keys.host(machine), keys, spec.sbd || spec.watchdog)
 }
 
-/// Like [`seed`], for the witness.
-pub(super) fn witness_seed(folder: &Path, network: &Network, keys: &Keys) -> Result<()> {
-    let interfaces = format!("\nauto vec0\niface vec0 inet static\n    address {}/24\n", network.witness());
-    pack(folder, "witness", &interfaces, &keys.witness(), keys, false)
-}
-
-fn pack(folder: &Path, name: &str, interfaces: &str, host_key: &Path, keys: &Keys, softdog: bool) -> Result<()> {
+pub(super) fn pack(
+    folder: &Path,
+    name: &str,
+    interfaces: &str,
+    host_key: &Path,
+    keys: &Keys,
+    softdog: bool,
+) -> Result<()> {
     let interfaces = format!("auto lo\niface lo inet loopback\n{interfaces}");
     let hosts = format!(
         "127.0.0.1\tlocalhost\n127.0.1.1\t{name}\n\n# The following lines are desirable for IPv6 capable hosts\n\

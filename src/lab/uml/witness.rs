@@ -6,11 +6,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 
 use super::chassis::Chassis;
-use super::disks;
-use super::image::path_of;
-use super::network;
+use super::image::{pack, path_of};
+use super::keys::Keys;
+use super::network::{self, Network};
+use super::{common_arguments, disks, interface_argument, open};
 use crate::lab::bmc::Chassis as _;
-use crate::lab::machines::{LabWitness, Login};
+use crate::lab::machines::{LabWitness, Login, MachineSpec};
+
+pub(super) const MEMORY_MIB: u64 = 384;
 
 /// File name of the witness's disk in a saved pair.
 const SAVED: &str = "root-3.img";
@@ -18,22 +21,44 @@ const SAVED: &str = "root-3.img";
 /// The witness, with its only disk.
 #[derive(Debug)]
 pub(super) struct Witness {
-    pub(super) chassis: Chassis,
-    pub(super) login: Login,
+    chassis: Chassis,
+    login: Login,
     /// Empty until the witness is first powered on, which most rehearsals never do.
-    pub(super) disk: File,
+    disk: File,
     /// The image that is copied to `disk` at the first power-on.
-    pub(super) source: PathBuf,
+    source: PathBuf,
     /// Kept open because the machine accesses the seed folder through this file descriptor.
-    pub(super) _seed: File,
-}
-
-/// The disk of a saved pair's witness, or else the image.
-pub(super) fn source(saved: Option<&Path>, image: &Path) -> PathBuf {
-    saved.map(|folder| folder.join(SAVED)).filter(|disk| disk.exists()).unwrap_or_else(|| image.to_owned())
+    _seed: File,
 }
 
 impl Witness {
+    /// `chassis` makes a machine with the given kernel arguments.
+    pub(super) fn new(
+        spec: &MachineSpec,
+        folder: &Path,
+        image: &Path,
+        packages: &File,
+        network: &Network,
+        keys: &Keys,
+        chassis: impl FnOnce(Vec<String>) -> Chassis,
+    ) -> Result<Self> {
+        let (seed, host) = (folder.join("seed-3"), network.witness());
+        let interfaces = format!("\nauto vec0\niface vec0 inet static\n    address {host}/24\n");
+        pack(&seed, "witness", &interfaces, &keys.witness(), keys, false)?;
+        let (seed, disk) = (open(&seed)?, tempfile::tempfile_in(&spec.scratch).context("create the witness's disk")?);
+        let mut arguments = common_arguments("witness", MEMORY_MIB, &path_of(&disk), &seed, packages);
+        arguments.push(interface_argument(0, network::WITNESS_PLUG, 3));
+        let saved = spec.saved.as_ref().map(|folder| folder.join(SAVED)).filter(|disk| disk.exists());
+        let login = Login { host, port: 22, key: keys.login(), known_hosts: keys.known_hosts() };
+        Ok(Self {
+            chassis: chassis(arguments),
+            login,
+            disk,
+            source: saved.unwrap_or_else(|| image.to_owned()),
+            _seed: seed,
+        })
+    }
+
     fn has_disk(&self) -> Result<bool> {
         Ok(self.disk.metadata().context("look at the witness's disk")?.len() > 0)
     }

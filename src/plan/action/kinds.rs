@@ -1,8 +1,9 @@
 //! The list of all kinds of actions.
 
-use serde::{Deserialize, Serialize};
-
-use super::{Act, Scope};
+#[allow(clippy::wildcard_imports, reason = "every module is named below")]
+use super::*;
+use crate::features::backup::action as backup_job;
+use crate::features::witness::action as witness;
 
 /// Names each kind once: as a key of a step's YAML, as a type in a module of this folder, and with its scope.
 macro_rules! kinds {
@@ -10,7 +11,7 @@ macro_rules! kinds {
         /// An action of any kind.
         #[derive(Debug, Clone, Serialize, Deserialize)]
         pub enum Action {
-            $($(#[$doc])* #[serde(rename = $yaml)] $type(super::$module::$type),)*
+            $($(#[$doc])* #[serde(rename = $yaml)] $type($module::$type),)*
         }
 
         impl Action {

@@ -15,7 +15,7 @@ use crate::ui::report::style::Tone;
 /// Draft note: the user has chosen fencing by BMC, with either protocol.
 pub(super) const CHOSEN: &str = "@bmc";
 const PROBED: &str = "@bmc_probed";
-pub(super) const PART: &str = "Fencing";
+pub(crate) const PART: &str = "Fencing";
 
 /// The explanation for a key in the section `fencing`.
 pub(super) fn why(known: &QuestionContext<'_>, key: &str) -> (String, String) {

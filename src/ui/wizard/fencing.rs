@@ -37,7 +37,6 @@ pub(super) fn fencing(known: &QuestionContext<'_>) -> Option<Question> {
             (0..2).find_map(|n| bmc::login(known, n, ["ip", "username"])).or_else(|| second_method(known))
         }
         "sbd" => sbd(known),
-        "watchdog" | "levels" if draft.has_watchdog() => witness(known),
         "agent" => agent(known),
         "ssh" if !known.lab && !draft.has("fencing.accept_unsafe") => Some(accept(known)),
         _ => None,
@@ -73,17 +72,6 @@ fn second_method(known: &QuestionContext<'_>) -> Option<Question> {
 
 fn is_per_vm(known: &QuestionContext<'_>) -> bool {
     known.draft.get("storage.layout").is_some_and(|layout| layout.eq_ignore_ascii_case("drbd-per-vm"))
-}
-
-fn witness(known: &QuestionContext<'_>) -> Option<Question> {
-    let (key, text) = match known.draft.get("witness.ssh") {
-        None => ("witness.ssh", "Login to the witness (user@host[:port], or `local` for this machine)"),
-        Some(login) if login.eq_ignore_ascii_case("local") && !known.draft.has("witness.address") => {
-            ("witness.address", "Address at which the two nodes reach this machine")
-        }
-        Some(_) => return None,
-    };
-    Some(Question::text(key, PART, text, None).because(known.step("witness", key)))
 }
 
 /// For a new pair, asks how soon an unresponsive node should be fenced, and proposes the timing that suits the

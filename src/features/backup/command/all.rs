@@ -8,9 +8,9 @@ use super::choice::{Choice, Owner, catalog, manifest, with_install};
 use super::{configured, describe, restore};
 use crate::command::operation::Options;
 use crate::command::print_message;
+use crate::command::vm::copy::Description;
 use crate::exit::{self, WrongUsage};
 use crate::features::backup::catalog::{SavedBackup, is_future};
-use crate::features::backup::manifest::Description;
 use crate::features::backup::protocol::RepositoryChoice;
 use crate::run::setup::Setup;
 

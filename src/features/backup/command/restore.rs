@@ -100,8 +100,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
         }
         Some(vm) => restore.overwrite(setup, vm),
         None => {
-            let (description, sizes) =
-                (&restore.manifest.description, copy::disks_mib(&setup.answers, &restore.manifest));
+            let (description, sizes) = (&restore.manifest.description, restore.manifest.disks_mib(&setup.answers));
             let (text, beside) = copy::add(&setup.answers, setup.text()?, description, &sizes, &restore.naming(setup))?;
             let mut next = setup
                 .edited(&text, beside.as_ref())

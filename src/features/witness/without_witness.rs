@@ -8,8 +8,9 @@ use std::fs;
 
 use anyhow::{Context as _, Result};
 
-use super::{Peer, exists, peer_has, print_message, remove};
-use crate::features::witness::status::Connection;
+use super::status::Connection;
+use crate::command::print_message;
+use crate::command::quorum::{Peer, exists, peer_has, remove};
 use crate::node::process::{Process, run};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::fencing::object::WATCHDOG;
@@ -23,7 +24,7 @@ const STEADY: u64 = 10;
 const WITHOUT_FALLBACK: u64 = 30;
 
 #[derive(Debug, Default)]
-pub(super) struct WithoutWitness {
+pub(crate) struct WithoutWitness {
     /// Whether the witness is connected, and the uptime at which that state began.
     connection: Option<(bool, u64)>,
     /// Whether this node's changes are known to have been removed from the CIB.
@@ -50,7 +51,7 @@ fn delete(path: &str) -> Result<()> {
 }
 
 impl WithoutWitness {
-    pub(super) fn follow(&mut self, settings: &Settings, fencing: &Fencing, peer: Peer, now: u64) -> Result<()> {
+    pub(crate) fn follow(&mut self, settings: &Settings, fencing: &Fencing, peer: Peer, now: u64) -> Result<()> {
         let Some(devices) = &fencing.devices else { return Ok(()) };
         // Node names contain no underscore, so one node's ids are never a prefix of the other's.
         let own = format!("{}_", settings.node);

@@ -2,7 +2,9 @@
 
 use anyhow::Result;
 
-use super::{Peer, create, exists, print_message, query_votes, remove, without_witness};
+use super::without_witness;
+use crate::command::print_message;
+use crate::command::quorum::{Peer, create, exists, query_votes, remove};
 use crate::node::process::{run, uptime};
 use crate::pair::quorum::{LAST_NODE, NO_VOTE, Settings, Votes, WAS_LAST_NODE};
 
@@ -68,7 +70,7 @@ fn decide(votes: &Votes, seen: Observations) -> Option<Change> {
 
 /// Applies the changes that are due. Returns whether the state is settled: the next adjustment can wait until the votes
 /// change, or for some seconds.
-pub(super) fn adjust(settings: &Settings, votes: &Votes, peer: Peer) -> Result<bool> {
+pub(crate) fn adjust(settings: &Settings, votes: &Votes, peer: Peer) -> Result<bool> {
     let change = decide(votes, query(peer)?);
     let Some(change) = change else {
         return Ok(peer == Peer::Unavailable || votes.peers.is_none() || !exists(NO_VOTE));
