@@ -38,12 +38,12 @@ use crate::ui::wizard::QuestionContext;
 use crate::ui::wizard::question::Question;
 
 /// Every feature that has a hook, in the order of their sections in the answers file.
-pub(crate) const ALL: [&dyn Feature; 6] =
-    [&witness::Hooks, &alerts::Hooks, &backup::Hooks, &ups::Hooks, &copies::Hooks, &users::Hooks];
+pub(crate) static ALL: [&Feature; 6] =
+    [&witness::HOOKS, &alerts::HOOKS, &backup::HOOKS, &ups::HOOKS, &copies::HOOKS, &users::HOOKS];
 
 /// The sections of the answers file that belong to features.
 pub(crate) fn sections() -> impl Iterator<Item = &'static Section> {
-    ALL.into_iter().filter_map(Feature::section)
+    ALL.into_iter().filter_map(|feature| feature.section.as_ref())
 }
 
 /// A feature's section of the answers file, and how the install treats the section.
@@ -112,74 +112,62 @@ pub(crate) struct Panel {
     pub(crate) loss: Option<String>,
 }
 
-/// A precondition of `hapair node`: its name for `--ignore`, and the check.
-pub(crate) type NodeCheck = (&'static str, fn(&mut Preconditions<'_>, NodeOperation) -> Result<(), Failure>);
-
-/// What the core asks of a feature. Every hook does nothing by default.
-pub(crate) trait Feature {
-    fn section(&self) -> Option<&'static Section> {
-        None
-    }
-
+/// The hooks through which the core calls a feature.
+#[allow(clippy::type_complexity, reason = "each signature is used once")]
+pub(crate) struct Feature {
+    section: Option<Section>,
     /// The wizard's next question about the feature. The question's `part` decides when it is asked.
-    fn question(&self, _known: &QuestionContext<'_>) -> Option<Question> {
-        None
-    }
-
+    pub(crate) question: fn(&QuestionContext<'_>) -> Option<Question>,
     /// The warnings of `hapair check`.
-    fn warnings(&self, _answers: &Answers, _pair: &Pair) -> Vec<Finding> {
-        Vec::new()
-    }
-
-    /// A preflight warning if the feature needs more than the memory that a node has left beside all VMs.
-    fn memory_warning(&self, _answers: &Answers, _node: &str, _left_mib: u64) -> Option<Finding> {
-        None
-    }
-
+    pub(crate) warnings: fn(&Answers, &Pair) -> Vec<Finding>,
+    /// A preflight warning if the feature needs more than the MiB that the named node has left beside all VMs.
+    pub(crate) memory_warning: fn(&Answers, &str, u64) -> Option<Finding>,
     /// Adds to the template variables of a VM, which are otherwise complete.
-    fn add_vm_variables(&self, _answers: &Answers, _vm: &Vm, _id: &VmId, _variables: &mut Value) {}
-
-    fn node_check(&self) -> Option<NodeCheck> {
-        None
-    }
-
+    pub(crate) add_vm_variables: fn(&Answers, &Vm, &VmId, &mut Value),
+    /// A precondition of `hapair node`: its name for `--ignore`, and the check.
+    pub(crate) node_check: Option<(&'static str, fn(&mut Preconditions<'_>, NodeOperation) -> Result<(), Failure>)>,
     /// Removes a node's former SSH keys from the feature's own machines.
-    fn revoke_keys(&self, _answers: &Answers, _pair: &Pair, _keys: &FormerKeys<'_>) -> Result<()> {
-        Ok(())
-    }
+    pub(crate) revoke_keys: fn(&Answers, &Pair, &FormerKeys<'_>) -> Result<()>,
+    before_commit: fn(&Setup, &Pair) -> Result<Vec<String>>,
+    /// The queries that `status` adds to its round trip to a node. Their results are in [`NodeStatus::outputs`].
+    pub(crate) status_reads: fn(&Answers, At) -> Reads,
+    /// Like `status_reads`, for queries that the quick status of a command needs too.
+    pub(crate) quick_status_reads: fn(&Answers) -> Reads,
+    /// Adds the feature's problems to those that `status` has found.
+    pub(crate) add_problems: fn(CheckContext<'_>, &mut Vec<Problem>),
+    /// Adds what is shown of the feature. The JSON fields are present even if the answers don't have the feature.
+    pub(crate) report: fn(CheckContext<'_>, &mut Report),
+    /// Adds the feature's metrics to `status --format prometheus`.
+    pub(crate) add_metrics: fn(CheckContext<'_>, &mut Gauges<'_>),
+    /// Whether the feature may have paused the named guest for a moment, which is then neither a problem nor an outage.
+    pub(crate) pauses: fn(&NodeStatus, &str) -> bool,
+    /// For `hapair events`: the name of an event, and the subject of the journal lines `SUBJECT is: STATE` that report the event.
+    pub(crate) logged_state: Option<(&'static str, &'static str)>,
+}
+
+impl Feature {
+    /// Hooks that do nothing.
+    const NONE: Self = Self {
+        section: None,
+        question: |_| None,
+        warnings: |_, _| Vec::new(),
+        memory_warning: |_, _, _| None,
+        add_vm_variables: |_, _, _, _| {},
+        node_check: None,
+        revoke_keys: |_, _, _| Ok(()),
+        before_commit: |_, _| Ok(Vec::new()),
+        status_reads: |_, _| Vec::new(),
+        quick_status_reads: |_| Vec::new(),
+        add_problems: |_, _| {},
+        report: |_, _| {},
+        add_metrics: |_, _| {},
+        pauses: |_, _| false,
+        logged_state: None,
+    };
 
     /// Runs under the nodes' locks, before the pair stores the answers of `next`. Returns notes for the user.
-    fn before_commit(&self, _next: &Setup, _pair: &Pair) -> Result<Vec<String>> {
-        Ok(Vec::new())
-    }
-
-    /// The queries that `status` adds to its round trip to a node. Their results are in [`NodeStatus::outputs`].
-    fn status_reads(&self, _answers: &Answers, _at: At) -> Reads {
-        Vec::new()
-    }
-
-    /// Like [`Feature::status_reads`], for queries that the quick status of a command needs too.
-    fn quick_status_reads(&self, _answers: &Answers) -> Reads {
-        Vec::new()
-    }
-
-    /// Adds the feature's problems to those that `status` has found.
-    fn add_problems(&self, _seen: CheckContext<'_>, _found: &mut Vec<Problem>) {}
-
-    /// Adds what is shown of the feature. The JSON fields are present even if the answers don't have the feature.
-    fn report(&self, _seen: CheckContext<'_>, _report: &mut Report) {}
-
-    /// Adds the feature's metrics to `status --format prometheus`.
-    fn add_metrics(&self, _seen: CheckContext<'_>, _gauges: &mut Gauges<'_>) {}
-
-    /// Whether the feature may have paused this guest for a moment, which is then neither a problem nor an outage.
-    fn pauses(&self, _node: &NodeStatus, _vm: &str) -> bool {
-        false
-    }
-
-    /// For `hapair events`: the name of an event, and the subject of the journal lines `SUBJECT is: STATE` that report the event.
-    fn logged_state(&self) -> Option<(&'static str, &'static str)> {
-        None
+    pub(crate) fn before_commit(&self, next: &Setup, pair: &Pair) -> Result<Vec<String>> {
+        (self.before_commit)(next, pair)
     }
 }
 

@@ -22,7 +22,8 @@ groups:
     src/pair/lvm]
   FENCING: [src/pair/fencing, src/plan/action/fencing*, src/command/prove, templates/cib/fencing*, templates/corosync/corosync.conf,
     templates/corosync/sbd, templates/corosync/watchdog, steps/15*, steps/16*]
-  QUORUM: [src/command/quorum, src/pair/quorum, src/plan/action/watchdog*, steps/04a*]
+  QUORUM: [src/command/quorum, src/features/witness/votes, src/features/witness/without_witness, src/pair/quorum,
+    src/plan/action/watchdog*, steps/04a*]
   PER_VM: [src/features/copies/node/resync.rs, src/disk.rs, templates/vm, templates/drbd/8*, templates/drbd/9*, templates/drbd/fenc*,
     templates/drbd/global*, templates/drbd/resync*, templates/drbd/state*, templates/drbd/vm*, templates/kvm, templates/boot/addresses*,
     templates/boot/drbd*, templates/boot/libvirtd*, templates/boot/m*, templates/boot/o2*, templates/boot/pacemaker*, templates/boot/quorum*,
@@ -32,7 +33,8 @@ groups:
     templates/drbd/resync*, templates/drbd/state*, templates/drbd/vm*, templates/kvm, templates/boot/addresses*, templates/boot/drbd*,
     templates/boot/libvirtd*, templates/boot/m*, templates/boot/o2*, templates/boot/pacemaker*, templates/boot/quorum*, templates/boot/thin*,
     templates/boot/volume*, templates/cib, templates/corosync/corosync.conf, templates/corosync/sbd, templates/corosync/watchdog]
-  STATUS: [src/diagnosis/status, src/command/status, src/pair/cluster, src/pair/drbd, src/pair/health, src/pair/unfit, src/pair/crashes]
+  STATUS: [src/diagnosis/status, src/command/status, src/pair/cluster, src/pair/drbd, src/pair/health, src/pair/unfit, src/pair/crashes,
+    src/features/backup/status, src/features/copies/status, src/features/witness/status]
   OPERATIONS: [steps/operations/address*, steps/operations/allow*, steps/operations/apt*, steps/operations/attach*, steps/operations/block*,
     steps/operations/c*, steps/operations/d*, steps/operations/e*, steps/operations/f*, steps/operations/h*, steps/operations/k*,
     steps/operations/l*, steps/operations/m*, steps/operations/n*, steps/operations/p*, steps/operations/readdress*,
@@ -45,7 +47,8 @@ groups:
     src/pair/lvm, src/pair/vm_id, steps/17-vms.yaml, templates/kvm]
   NETWORK: [src/pair/network, src/plan/action/address, src/plan/action/bridge, src/plan/action/network_change, steps/00a*, steps/01a*,
     templates/network]
-  WIZARD: [src/ui, src/terminal, src/command/ask, src/command/answers_file, src/command/first_login, src/command/root_key]
+  WIZARD: [src/ui, src/terminal, src/command/ask, src/command/answers_file, src/command/first_login, src/command/root_key,
+    src/features/alerts/wizard, src/features/backup/wizard, src/features/witness/wizard]
   DRILL: [src/drill, src/command/drill, templates/drill]
   SOAK: [src/command/events, src/command/recover, src/command/pool, src/command/power*, src/command/replace, src/command/update,
     src/plan/recover, src/diagnosis/timeline]
@@ -53,7 +56,7 @@ groups:
   # Optional features. List these groups only in the proofs that use the feature.
   ALERTS: [src/features/alerts, steps/17a*, steps/operations/alerts*, steps/operations/test_alert.sh, templates/alerts/alerts*,
     templates/alerts/run*]
-  BACKUP: [src/features/backup, steps/17b*, steps/operations/backup*, steps/operations/restore_note.sh, templates/backup]
+  BACKUP: [src/features/backup, src/command/vm/copy, steps/17b*, steps/operations/backup*, steps/operations/restore_note.sh, templates/backup]
   COPIES: [src/features/copies, steps/17f*, steps/operations/recover-copies*, steps/operations/repair_copies.sh, templates/drbd/copies*,
     templates/alerts/verify*]
   IMPORT: [src/features/import, steps/operations/vm-import*]

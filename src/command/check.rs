@@ -51,7 +51,7 @@ pub fn check_pair(setup: &Setup, pair: &Pair) -> Result<CheckReport> {
     let packages = planned.as_ref().map(|(plan, _)| plan.packages()).unwrap_or_default();
     let evidence = preflight::gather(pair, &setup.answers, &facts, &platforms, &packages).map_err(unanswered(pair))?;
     let mut findings = preflight::findings(&evidence);
-    findings.extend(crate::features::ALL.iter().flat_map(|feature| feature.warnings(&setup.answers, pair)));
+    findings.extend(crate::features::ALL.iter().flat_map(|feature| (feature.warnings)(&setup.answers, pair)));
     let wire = evidence.wire.clone();
     if let Some((plan, session)) = &planned {
         add_step_refusals(session, plan, &mut findings)?;

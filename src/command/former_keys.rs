@@ -55,7 +55,7 @@ pub(super) fn revoke(setup: &Setup, at: At) -> Result<()> {
     let former = former_keys(&on_peer, &written, &own.name, &held);
     // Clean the peer last: a key with a different comment can be attributed to the node only through the peer's file.
     for feature in features::ALL {
-        feature.revoke_keys(&setup.answers, &pair, &FormerKeys { node: &own.name, held: &held, on_peer: &former })?;
+        (feature.revoke_keys)(&setup.answers, &pair, &FormerKeys { node: &own.name, held: &held, on_peer: &former })?;
     }
     if !former.is_empty() {
         output(peer, &removal(&former))?;

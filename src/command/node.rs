@@ -24,7 +24,7 @@ const RESYNC: &str = "resync";
 
 /// The preconditions that `--ignore` can waive. None of them protects data.
 pub fn checks() -> Vec<&'static str> {
-    let of_features = features::ALL.iter().filter_map(|feature| Some(feature.node_check()?.0));
+    let of_features = features::ALL.iter().filter_map(|feature| Some(feature.node_check?.0));
     [LIVE_MIGRATION, MEMORY_SHORT, RESYNC].into_iter().chain(of_features).collect()
 }
 
@@ -79,7 +79,7 @@ pub(crate) fn prepare(
     }
     let mut checks = Preconditions { setup, status, view, at, name, peer, ignored: Vec::new() };
     let vms = if request == NodeOperation::Resume { Vec::new() } else { checks.drain()? };
-    for (_, check) in features::ALL.iter().filter_map(|feature| feature.node_check()) {
+    for (_, check) in features::ALL.iter().filter_map(|feature| feature.node_check) {
         check(&mut checks, request)?;
     }
     let minors = if request == NodeOperation::Drain { None } else { checks.resync()? };

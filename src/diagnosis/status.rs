@@ -266,8 +266,8 @@ impl ClusterStatus {
         problems.extend(web::problems(seen));
         let mut features = Report::default();
         for feature in features::ALL {
-            feature.add_problems(seen, &mut problems);
-            feature.report(seen, &mut features);
+            (feature.add_problems)(seen, &mut problems);
+            (feature.report)(seen, &mut features);
         }
         for (name, node) in seen.reached() {
             for problem in node.handler.problems(answers, name) {

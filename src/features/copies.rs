@@ -5,13 +5,6 @@ pub mod comparison;
 pub mod node;
 pub mod status;
 
-use super::{Feature, Report};
-use crate::diagnosis::status::CheckContext;
+use super::Feature;
 
-pub(super) struct Hooks;
-
-impl Feature for Hooks {
-    fn report(&self, seen: CheckContext<'_>, report: &mut Report) {
-        status::report(seen, report);
-    }
-}
+pub(super) static HOOKS: Feature = Feature { report: status::report, ..Feature::NONE };

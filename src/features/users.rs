@@ -6,13 +6,5 @@ mod grants;
 mod store;
 
 use super::Feature;
-use crate::node::Pair;
-use crate::run::setup::Setup;
 
-pub(super) struct Hooks;
-
-impl Feature for Hooks {
-    fn before_commit(&self, next: &Setup, pair: &Pair) -> anyhow::Result<Vec<String>> {
-        grants::withdraw(next, pair)
-    }
-}
+pub(super) static HOOKS: Feature = Feature { before_commit: grants::withdraw, ..Feature::NONE };

@@ -217,7 +217,7 @@ impl VariableSource<'_> {
         variables["text"] = json!(text);
         variables["packages"] = json!(self.guest_packages(vm).join(" "));
         for feature in features::ALL {
-            feature.add_vm_variables(self.answers, vm, &id, &mut variables);
+            (feature.add_vm_variables)(self.answers, vm, &id, &mut variables);
         }
         variables
     }

@@ -73,7 +73,7 @@ impl QuestionContext<'_> {
     /// The next question, if anything is left to decide.
     fn next(&self) -> Option<Question> {
         let is_pair = self.draft.machines() == 2;
-        let of_features = || crate::features::ALL.iter().filter_map(|feature| feature.question(self));
+        let of_features = || crate::features::ALL.iter().filter_map(|feature| (feature.question)(self));
         hosts::names(self)
             .or_else(|| hosts::cluster(self))
             .or_else(|| repairs::offer(self, &[Fix::Sources, Fix::Clock, Fix::Sleep]))

@@ -1,5 +1,5 @@
 /*
- * The rules of src/command/quorum/votes.rs and without_witness.rs, for Spin: a VM never runs on both nodes.
+ * The rules of src/features/witness/votes.rs and without_witness.rs, for Spin: a VM never runs on both nodes.
  *
  * At any moment a node may crash, boot, or stop or start its Pacemaker; the link may be cut or restored; and the witness may give its
  * vote to either node that asks for it, or to none. A BMC may or may not answer. DRBD, which is a second guard, is left out.

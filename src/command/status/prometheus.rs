@@ -120,7 +120,7 @@ pub(super) fn render(shown: &StatusReport<'_>) -> String {
         gauges.flag("mirror_healthy", &[("resource", &mirror.resource)], mirror.healthy());
     }
     for feature in features::ALL {
-        feature.add_metrics(status.context(answers), &mut gauges);
+        (feature.add_metrics)(status.context(answers), &mut gauges);
     }
     let family = |(name, help): &(&str, &str)| {
         let samples = gauges.samples.get(name)?;

@@ -99,8 +99,9 @@ fn memory(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         } else if has > 0 {
             // dom0 can't grow; a KVM host can use all memory that the guests leave free.
             let left = if e.uses_xen() { own } else { has.saturating_sub(vms) }.saturating_sub(HOST_MIB / 2);
-            found
-                .extend(features::ALL.iter().filter_map(|feature| feature.memory_warning(e.answers, e.name(at), left)));
+            found.extend(
+                features::ALL.iter().filter_map(|feature| (feature.memory_warning)(e.answers, e.name(at), left)),
+            );
         }
     }
 }

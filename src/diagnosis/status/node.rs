@@ -109,7 +109,7 @@ impl NodeStatus {
         all.extend(guest::read(answers.hypervisor.kind).map(|read| ("guests", read)));
         all.extend((answers.hypervisor.kind == HypervisorKind::Kvm).then(|| ("domains", pending::read())));
         all.push(("hardware", Hardware::read()));
-        all.extend(features::ALL.iter().flat_map(|feature| feature.status_reads(answers, at)));
+        all.extend(features::ALL.iter().flat_map(|feature| (feature.status_reads)(answers, at)));
         // Read the notes after the guests, because a backup writes its note before it pauses a guest.
         all.push(notes());
         let mut node = Self::parse(answers, &pair.at(at).read_named(all)?);
@@ -140,7 +140,7 @@ impl NodeStatus {
 
     /// Whether hapair itself may have paused this guest for a moment.
     pub(super) fn is_paused_on_purpose(&self, vm: &str) -> bool {
-        features::ALL.iter().any(|feature| feature.pauses(self, vm))
+        features::ALL.iter().any(|feature| (feature.pauses)(self, vm))
     }
 
     /// Seconds elapsed since `time` (a Unix timestamp), by this node's clock.
@@ -221,7 +221,7 @@ pub fn reads(answers: &Answers) -> Reads {
         ("printed-keys", secrets::public_keys_query()),
     ];
     reads.extend((answers.storage.layout == Layout::DrbdPerVm).then(|| ("pool", usage::read())));
-    reads.extend(features::ALL.iter().flat_map(|feature| feature.quick_status_reads(answers)));
+    reads.extend(features::ALL.iter().flat_map(|feature| (feature.quick_status_reads)(answers)));
     reads
 }
 

@@ -135,7 +135,7 @@ pub(super) fn log_events(outputs: &Outputs) -> Vec<(i64, LogEvent)> {
 }
 
 fn logged_states() -> impl Iterator<Item = (&'static str, &'static str)> {
-    crate::features::ALL.into_iter().filter_map(crate::features::Feature::logged_state)
+    crate::features::ALL.into_iter().filter_map(|feature| feature.logged_state)
 }
 
 fn parse_message(message: &str) -> Option<LogEvent> {

@@ -10,6 +10,7 @@ use crate::command::status::overview::{Grade, Graded};
 use crate::command::status::prometheus::Gauges;
 use crate::command::vm::show::property;
 use crate::diagnosis::status::CheckContext;
+use crate::diagnosis::status::node::NodeStatus;
 use crate::diagnosis::status::notice::Notice;
 use crate::diagnosis::status::problem::{Kind, Problem};
 use crate::features::{Below, Report};
@@ -281,6 +282,12 @@ fn problems(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Problem> {
         }
     }
     found
+}
+
+/// A backup pauses a guest for its snapshots, which lasts a minute at most.
+pub(super) fn pauses(node: &NodeStatus, vm: &str) -> bool {
+    let since = node.notes.get(&format!("backup-paused-{vm}")).and_then(|time| node.seconds_since(time));
+    since.is_some_and(|seconds| (0..75).contains(&seconds))
 }
 
 #[cfg(test)]

@@ -3,12 +3,14 @@
 use anyhow::Result;
 
 use super::transport::UNREACHABLE;
+use crate::answers::Answers;
 use crate::command::former_keys::{AUTHORIZED, FormerKeys, checked, content, exec, removal};
 use crate::command::print_message;
-use crate::node::Node;
+use crate::node::{At, Pair};
 
 /// An unreachable witness is skipped with a warning.
-pub(super) fn revoke(first: &Node, keys: &FormerKeys<'_>) -> Result<()> {
+pub(super) fn revoke(answers: &Answers, pair: &Pair, keys: &FormerKeys<'_>) -> Result<()> {
+    let Some(first) = answers.witness.as_ref().map(|_| pair.at(At::First)) else { return Ok(()) };
     let (read, node) = (exec(first, &content(AUTHORIZED).on_witness())?, keys.node);
     let text = read.text();
     let there = keys.among(&text);

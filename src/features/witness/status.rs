@@ -10,7 +10,8 @@ use crate::command::status::prometheus::Gauges;
 use crate::diagnosis::status::CheckContext;
 use crate::diagnosis::status::problem::{Kind, Problem};
 use crate::features::{Below, Panel, Report, table_row};
-use crate::node::{At, Output};
+use crate::node::named::Reads;
+use crate::node::{At, Cmd, Output};
 use crate::pair::cluster::NodeView;
 use crate::pair::quorum::{LAST_NODE, NO_VOTE, WITHOUT_WITNESS};
 use crate::run::failure::Failure;
@@ -48,6 +49,10 @@ impl Connection {
             Self::Stopped => "stopped",
         }
     }
+}
+
+pub(super) fn reads(answers: &Answers) -> Reads {
+    answers.witness.iter().map(|_| ("witness", Cmd::read(Connection::QUERY))).collect()
 }
 
 /// `None` for a node on which the cluster is not known to run.
