@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use super::*;
+use crate::answers::load;
 use crate::diagnosis::status::node::NodeStatus;
 use crate::diagnosis::status::tests::{CIB, GOOD, MOUNTS, answers, node, node_with, proved, view};
 use crate::node::scripted::{Scripted, succeeds};
@@ -234,4 +235,24 @@ fn a_bmc_with_another_certificate_is_a_trouble_until_the_answers_name_that() {
             assert_eq!(text.contains(part), code != exit::DONE, "{text}");
         }
     }
+}
+
+#[test]
+fn each_feature_is_shown_in_its_place() {
+    let (folder, here) = (tempfile::tempdir().unwrap(), std::path::Path::new("."));
+    let file = "cluster: office\nnodes: [{name: node1, ssh: root@a, address: 10.0.0.1}, {name: node2, ssh: root@b, address: 10.0.0.2}]\n\
+                storage: {layout: drbd-per-vm, device: /dev/sdb}\nhypervisor: {kind: kvm}\nfencing: {method: watchdog}\n\
+                witness: {ssh: root@nas}\nvms: [{name: vm01}]\nbackup: {repository: /mnt, password: x}\nups: [{server: ups@nas}]\n";
+    let mut setup = setup(folder.path());
+    setup.answers = load::text(file, here, here, &|_| None, load::Secrets::Leave).unwrap().answers;
+    let node = || Ok(node_with(&setup.answers, &[("witness", "State: Connected\n"), ("ups", "ups.status: OL\n")]));
+    let shown = shown(&setup, [node(), node()], Drift::Found(Vec::new()));
+    let (_, text, json) = outputs(&shown);
+    let lines = ["links", "witness", "memory", "UPS", "load", "Latest backups", "fencing", "copies", "if the witness"];
+    assert!(lines.map(|start| text.find(&format!("\n{start}")).expect(start)).is_sorted(), "{text}");
+    for field in ["/witness/nodes/1", "/backups/0/vm", "/backup_copy", "/nodes/1/ups", "/mirrors/0/compared"] {
+        assert!(json.pointer(field).is_some(), "{field}");
+    }
+    let page = serde_json::to_value(overview::Overview::new(&setup, shown.status)).unwrap();
+    assert_eq!([0, 1].map(|index| &page["panels"][index]["title"]), ["UPS", "Witness"]);
 }
