@@ -12,29 +12,38 @@ pub mod witness;
 
 use anyhow::Result;
 use clap::Subcommand;
+use serde::Serialize;
 use serde_json::Value;
 
-use crate::answers::Answers;
 use crate::answers::fields::Field;
+use crate::answers::{Answers, Vm};
+use crate::command::former_keys::FormerKeys;
 use crate::command::invocation::OperationArgs;
+use crate::command::node::{NodeOperation, Preconditions};
+use crate::command::status::overview::Graded;
 use crate::command::status::prometheus::Gauges;
+use crate::command::vm::show::Property;
 use crate::diagnosis::preflight::Finding;
+use crate::diagnosis::status::CheckContext;
 use crate::diagnosis::status::node::NodeStatus;
+use crate::diagnosis::status::notice::Notice;
 use crate::diagnosis::status::problem::Problem;
-use crate::diagnosis::status::{CheckContext, ClusterStatus};
 use crate::exit;
 use crate::node::named::Reads;
 use crate::node::{At, Pair};
+use crate::pair::vm_id::VmId;
+use crate::run::failure::Failure;
 use crate::run::setup::{GlobalOptions, Setup};
 use crate::ui::wizard::QuestionContext;
 use crate::ui::wizard::question::Question;
 
 /// Every feature that has a hook, in the order of their sections in the answers file.
-pub(crate) const ALL: [&dyn Feature; 5] = [&witness::Hooks, &alerts::Hooks, &backup::Hooks, &ups::Hooks, &users::Hooks];
+pub(crate) static ALL: [&Feature; 6] =
+    [&witness::HOOKS, &alerts::HOOKS, &backup::HOOKS, &ups::HOOKS, &copies::HOOKS, &users::HOOKS];
 
 /// The sections of the answers file that belong to features.
 pub(crate) fn sections() -> impl Iterator<Item = &'static Section> {
-    ALL.into_iter().filter_map(Feature::section)
+    ALL.into_iter().filter_map(|feature| feature.section.as_ref())
 }
 
 /// A feature's section of the answers file, and how the install treats the section.
@@ -42,6 +51,8 @@ pub(crate) struct Section {
     /// The section's key in the answers file, in a step's `when:`, and among the template variables.
     pub(crate) key: &'static str,
     pub(crate) fields: &'static [Field],
+    /// The key that follows `fields` on the reference page.
+    pub(crate) listed_before: &'static str,
     pub(crate) is_set: fn(&Answers) -> bool,
     pub(crate) variables: fn(&Answers, At) -> Value,
     /// More keys for a step's `when:`. Each is `set` or `none`.
@@ -60,55 +71,103 @@ pub(crate) struct Section {
 
 pub(crate) type Condition = (&'static str, fn(&Answers) -> bool);
 
-/// A feature's state on one node: a row of `status`, a field of its JSON, and a line of the web page.
-pub(crate) struct NodeRow {
-    pub(crate) title: &'static str,
-    /// `None` if the answers don't have the feature. The JSON has the field even then.
-    pub(crate) text: Option<String>,
-    pub(crate) is_good: bool,
-    pub(crate) json: (&'static str, Value),
+/// What the features add to `status`, `vm show` and the web page.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Report {
+    /// Problems that don't affect running VMs. They are listed last.
+    pub(crate) problems: Vec<Problem>,
+    pub(crate) notices: Vec<Notice>,
+    /// Lines for the text of `status`, each with its newline.
+    pub(crate) text: Vec<(Below, String)>,
+    /// Fields for the JSON of `status`: the JSON pointer of an object, a key and its value.
+    pub(crate) json: Vec<(String, &'static str, Value)>,
+    pub(crate) panels: Vec<Panel>,
+    /// Lines of `vm show`, each with the name of its VM.
+    pub(crate) vm_properties: Vec<(String, Property)>,
+    /// Rows of a VM's page: the VM, the page's card, a label and a state.
+    pub(crate) vm_rows: Vec<(String, &'static str, &'static str, Graded)>,
 }
 
-/// What the core asks of a feature. Every hook does nothing by default.
-pub(crate) trait Feature {
-    fn section(&self) -> Option<&'static Section> {
-        None
-    }
+/// The part of the text of `status` that a feature's lines follow.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Below {
+    Links,
+    Memory,
+    Vms,
+    Fencing,
+    Losses,
+}
 
-    /// The wizard's next question about the feature.
-    fn question(&self, _known: &QuestionContext<'_>) -> Option<Question> {
-        None
-    }
+/// A line of the table in `status`, which has a column for each node.
+pub(crate) fn table_row(title: &str, [first, second]: [String; 2]) -> String {
+    format!("{}\n", format!("{title:12} {first:32} {second}").trim_end())
+}
 
+/// A feature's states on the web page, between the two nodes.
+#[derive(Debug, Clone, Serialize)]
+pub(crate) struct Panel {
+    pub(crate) title: &'static str,
+    pub(crate) states: Vec<Graded>,
+    /// For something that both nodes are connected to: what its loss would mean.
+    pub(crate) loss: Option<String>,
+}
+
+/// The hooks through which the core calls a feature.
+#[allow(clippy::type_complexity, reason = "each signature is used once")]
+pub(crate) struct Feature {
+    section: Option<Section>,
+    /// The wizard's next question about the feature. The question's `part` decides when it is asked.
+    pub(crate) question: fn(&QuestionContext<'_>) -> Option<Question>,
     /// The warnings of `hapair check`.
-    fn warnings(&self, _answers: &Answers, _pair: &Pair) -> Vec<Finding> {
-        Vec::new()
-    }
+    pub(crate) warnings: fn(&Answers, &Pair) -> Vec<Finding>,
+    /// A preflight warning if the feature needs more than the MiB that the named node has left beside all VMs.
+    pub(crate) memory_warning: fn(&Answers, &str, u64) -> Option<Finding>,
+    /// Adds to the template variables of a VM, which are otherwise complete.
+    pub(crate) add_vm_variables: fn(&Answers, &Vm, &VmId, &mut Value),
+    /// A precondition of `hapair node`: its name for `--ignore`, and the check.
+    pub(crate) node_check: Option<(&'static str, fn(&mut Preconditions<'_>, NodeOperation) -> Result<(), Failure>)>,
+    /// Removes a node's former SSH keys from the feature's own machines.
+    pub(crate) revoke_keys: fn(&Answers, &Pair, &FormerKeys<'_>) -> Result<()>,
+    before_commit: fn(&Setup, &Pair) -> Result<Vec<String>>,
+    /// The queries that `status` adds to its round trip to a node. Their results are in [`NodeStatus::outputs`].
+    pub(crate) status_reads: fn(&Answers, At) -> Reads,
+    /// Like `status_reads`, for queries that the quick status of a command needs too.
+    pub(crate) quick_status_reads: fn(&Answers) -> Reads,
+    /// Adds the feature's problems to those that `status` has found.
+    pub(crate) add_problems: fn(CheckContext<'_>, &mut Vec<Problem>),
+    /// Adds what is shown of the feature. The JSON fields are present even if the answers don't have the feature.
+    pub(crate) report: fn(CheckContext<'_>, &mut Report),
+    /// Adds the feature's metrics to `status --format prometheus`.
+    pub(crate) add_metrics: fn(CheckContext<'_>, &mut Gauges<'_>),
+    /// Whether the feature may have paused the named guest for a moment, which is then neither a problem nor an outage.
+    pub(crate) pauses: fn(&NodeStatus, &str) -> bool,
+    /// For `hapair events`: the name of an event, and the subject of the journal lines `SUBJECT is: STATE` that report the event.
+    pub(crate) logged_state: Option<(&'static str, &'static str)>,
+}
+
+impl Feature {
+    /// Hooks that do nothing.
+    const NONE: Self = Self {
+        section: None,
+        question: |_| None,
+        warnings: |_, _| Vec::new(),
+        memory_warning: |_, _, _| None,
+        add_vm_variables: |_, _, _, _| {},
+        node_check: None,
+        revoke_keys: |_, _, _| Ok(()),
+        before_commit: |_, _| Ok(Vec::new()),
+        status_reads: |_, _| Vec::new(),
+        quick_status_reads: |_| Vec::new(),
+        add_problems: |_, _| {},
+        report: |_, _| {},
+        add_metrics: |_, _| {},
+        pauses: |_, _| false,
+        logged_state: None,
+    };
 
     /// Runs under the nodes' locks, before the pair stores the answers of `next`. Returns notes for the user.
-    fn before_commit(&self, _next: &Setup, _pair: &Pair) -> Result<Vec<String>> {
-        Ok(Vec::new())
-    }
-
-    /// The queries that `status` adds to its round trip to a node. Their results are in [`NodeStatus::outputs`].
-    fn status_reads(&self, _answers: &Answers, _at: At) -> Reads {
-        Vec::new()
-    }
-
-    /// Adds the feature's problems to those that `status` has found.
-    fn add_problems(&self, _seen: CheckContext<'_>, _found: &mut Vec<Problem>) {}
-
-    /// `node` is `None` for a node that can't be reached.
-    fn node_row(&self, _answers: &Answers, _node: Option<&NodeStatus>) -> Option<NodeRow> {
-        None
-    }
-
-    /// Adds the feature's metrics to `status --format prometheus`.
-    fn add_metrics(&self, _answers: &Answers, _status: &ClusterStatus, _gauges: &mut Gauges<'_>) {}
-
-    /// For `hapair events`: the name of an event, and the subject of the journal lines `SUBJECT is: STATE` that report the event.
-    fn logged_state(&self) -> Option<(&'static str, &'static str)> {
-        None
+    pub(crate) fn before_commit(&self, next: &Setup, pair: &Pair) -> Result<Vec<String>> {
+        (self.before_commit)(next, pair)
     }
 }
 

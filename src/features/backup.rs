@@ -14,48 +14,40 @@ pub mod manifest;
 pub mod node;
 pub mod protocol;
 pub mod repository;
-pub mod status;
+mod status;
 pub mod variables;
+mod wizard;
 
 use super::{Feature, Section};
 use crate::answers::Answers;
-use crate::command::status::prometheus::Gauges;
-use crate::diagnosis::status::ClusterStatus;
+use crate::diagnosis::preflight::Finding;
 
-static SECTION: Section = Section {
-    key: "backup",
-    fields: fields::FIELDS,
-    is_set: |answers| answers.backup.is_some(),
-    variables: |answers, _| variables::variables(answers),
-    conditions: &[("backup_files", |answers| answers.backup.as_ref().is_some_and(|backup| backup.files))],
-    step: "backups",
-    marker: protocol::PROGRAM,
-    follows_vms: false,
-    changes_alone: true,
-    needs_peer: false,
+pub(super) static HOOKS: Feature = Feature {
+    section: Some(Section {
+        key: "backup",
+        fields: fields::FIELDS,
+        listed_before: "web",
+        is_set: |answers| answers.backup.is_some(),
+        variables: |answers, _| variables::variables(answers),
+        conditions: &[("backup_files", |answers| answers.backup.as_ref().is_some_and(|backup| backup.files))],
+        step: "backups",
+        marker: protocol::PROGRAM,
+        follows_vms: false,
+        changes_alone: true,
+        needs_peer: false,
+    }),
+    question: wizard::question,
+    memory_warning,
+    add_vm_variables: |answers, vm, id, all| all["backup"] = variables::of_vm(answers, vm, id, all),
+    report: status::report,
+    add_metrics: status::add_metrics,
+    pauses: status::pauses,
+    ..Feature::NONE
 };
 
-pub(super) struct Hooks;
-
-impl Feature for Hooks {
-    fn section(&self) -> Option<&'static Section> {
-        Some(&SECTION)
-    }
-
-    fn add_metrics(&self, _answers: &Answers, status: &ClusterStatus, gauges: &mut Gauges<'_>) {
-        gauges.help.extend([
-            ("backup_timestamp_seconds", "When the latest backup of the VM was taken."),
-            ("backup_boot_timestamp_seconds", "When a backup of the VM has last booted, as a test."),
-            ("backup_copy_timestamp_seconds", "The second repository has every backup from before this time."),
-        ]);
-        for (vm, time) in status.backups.iter().filter_map(|backup| Some((&backup.vm, backup.last?))) {
-            gauges.set("backup_timestamp_seconds", &[("vm", vm)], time.as_second());
-        }
-        for (vm, time) in status.backups.iter().filter_map(|backup| Some((&backup.vm, backup.booted?))) {
-            gauges.set("backup_boot_timestamp_seconds", &[("vm", vm)], time.as_second());
-        }
-        if let Some(time) = status.backup_copy.as_ref().and_then(|copy| copy.complete) {
-            gauges.set("backup_copy_timestamp_seconds", &[], time.as_second());
-        }
-    }
+fn memory_warning(answers: &Answers, node: &str, left_mib: u64) -> Option<Finding> {
+    let needed = Some(answers.backup.as_ref()?.memory_mib).filter(|needed| left_mib < *needed)?;
+    let what = format!("about {left_mib} MiB are left for a backup beside all VMs, and it may take {needed} MiB");
+    let next = "give the node more memory (under Xen: hypervisor.dom0_memory); otherwise backups of large disks fail, but no guest does";
+    Some(Finding::warning("memory", Some(node), what, next))
 }

@@ -4,3 +4,7 @@ pub mod command;
 pub mod comparison;
 pub mod node;
 pub mod status;
+
+use super::Feature;
+
+pub(super) static HOOKS: Feature = Feature { report: status::report, ..Feature::NONE };

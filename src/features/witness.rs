@@ -4,46 +4,36 @@ pub mod action;
 pub mod answers;
 pub mod cli;
 pub mod command;
+mod fields;
+mod former_keys;
 pub mod status;
 pub mod transport;
+pub(crate) mod votes;
+pub(crate) mod without_witness;
+mod wizard;
 
 use super::{Feature, Section};
-use crate::answers::Answers;
-use crate::command::status::prometheus::Gauges;
-use crate::diagnosis::status::problem::Problem;
-use crate::diagnosis::status::{CheckContext, ClusterStatus};
 
-static SECTION: Section = Section {
-    key: "witness",
-    fields: &[],
-    is_set: |answers| answers.witness.is_some(),
-    variables: |answers, _| answers.witness.as_ref().map_or("", |witness| &witness.address).into(),
-    conditions: &[],
-    step: "witness",
-    marker: "/etc/systemd/system/pacemaker.service.d/60-hapair-witness.conf",
-    follows_vms: false,
-    changes_alone: false,
-    needs_peer: true,
+pub(super) static HOOKS: Feature = Feature {
+    section: Some(Section {
+        key: "witness",
+        fields: fields::FIELDS,
+        listed_before: "timing",
+        is_set: |answers| answers.witness.is_some(),
+        variables: |answers, _| answers.witness.as_ref().map_or("", |witness| &witness.address).into(),
+        conditions: &[],
+        step: "witness",
+        marker: "/etc/systemd/system/pacemaker.service.d/60-hapair-witness.conf",
+        follows_vms: false,
+        changes_alone: false,
+        needs_peer: true,
+    }),
+    question: wizard::question,
+    node_check: Some((status::CHECK, status::check_node_operation)),
+    revoke_keys: former_keys::revoke,
+    quick_status_reads: status::reads,
+    add_problems: |seen, found| found.extend(status::problems(seen)),
+    report: status::report,
+    add_metrics: status::add_metrics,
+    ..Feature::NONE
 };
-
-pub(super) struct Hooks;
-
-impl Feature for Hooks {
-    fn section(&self) -> Option<&'static Section> {
-        Some(&SECTION)
-    }
-
-    fn add_problems(&self, seen: CheckContext<'_>, found: &mut Vec<Problem>) {
-        found.extend(status::problems(seen));
-    }
-
-    fn add_metrics(&self, answers: &Answers, status: &ClusterStatus, gauges: &mut Gauges<'_>) {
-        gauges.help.extend([("witness_up", "Whether the node is connected to the witness.")]);
-        let connections = status.witness.iter().flat_map(|witness| witness.nodes);
-        for (name, connection) in answers.names().into_iter().zip(connections) {
-            if let Some(connection) = connection {
-                gauges.flag("witness_up", &[("node", name)], connection == status::Connection::Connected);
-            }
-        }
-    }
-}
