@@ -8,20 +8,31 @@ use std::os::unix::net::UnixStream;
 
 use anyhow::{Context, Result, bail};
 use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags};
-use serde::{Deserialize, Serialize};
 
 use crate::machine::Boot;
 use crate::programs;
 
-#[derive(Serialize, Deserialize)]
 pub(crate) struct Request {
     /// The calling machine's boot; `None` on the administrator's workstation.
     pub(crate) boot: Option<Boot>,
     pub(crate) program: String,
     pub(crate) arguments: Vec<String>,
-    /// The environment variables that a fake program may need.
     pub(crate) variables: BTreeMap<String, String>,
     pub(crate) folder: String,
+}
+
+impl Request {
+    /// Parses what `native/fake.c` sends; `None` if the caller was killed before its last word.
+    fn parse(text: &str) -> Option<Self> {
+        let mut strings = text.strip_suffix('\0')?.split('\0');
+        let (boot, folder, count) = (strings.next()?, strings.next()?.to_owned(), strings.next()?.parse().ok()?);
+        let boot = if boot.is_empty() { None } else { Some(serde_json::from_str(boot).ok()?) };
+        let mut words = (0..count).map(|_: usize| strings.next().map(str::to_owned));
+        let (program, arguments) = (words.next()??, words.collect::<Option<_>>()?);
+        let variables = strings.filter_map(|it| it.split_once('='));
+        let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        Some(Self { boot, program, arguments, variables, folder })
+    }
 }
 
 pub(crate) struct Call {
@@ -159,8 +170,8 @@ pub(crate) fn receive_streams(stream: &UnixStream) -> Option<[File; 3]> {
 }
 
 pub(crate) fn answer(mut stream: &UnixStream) -> Result<()> {
-    let (streams, mut json) = (receive_streams(stream), Vec::new());
-    let request = stream.read_to_end(&mut json).ok().and_then(|_| serde_json::from_slice(&json).ok());
+    let (streams, mut bytes) = (receive_streams(stream), Vec::new());
+    let request = stream.read_to_end(&mut bytes).ok().and_then(|_| Request::parse(&String::from_utf8_lossy(&bytes)));
     let (Some(streams), Some(request)) = (streams, request) else { return Ok(()) };
     let mut call = Call { request, streams };
     let reply = programs::run(&call).with_context(|| format!("{} {}", call.program(), call.words().join(" ")))?;

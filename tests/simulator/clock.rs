@@ -34,7 +34,7 @@ pub(crate) struct Clock {
     /// How much real time each jump takes. A program outside the namespaces, such as a browser, needs this pause to
     /// keep up.
     pub(crate) pause: Duration,
-    /// The file from which `preload.c` reads the time.
+    /// The file from which `native/preload.c` reads the time.
     file: File,
     sleepers: Vec<(Time, UnixStream)>,
 }

@@ -6,9 +6,18 @@ use anyhow::{Context, Result};
 use hapair::lab::{cache, rootfs};
 
 use crate::machine::shell;
-use crate::{client, programs};
+use crate::{daemon, programs};
 
 pub(crate) const PRELOAD: &str = "usr/lib/simulator.so";
+pub(crate) const ENTER: &str = "usr/lib/enter";
+/// The files that `image.sh` finds in the folder `sources`.
+const SOURCES: [(&str, &str); 5] = [
+    ("enter.c", include_str!("native/enter.c")),
+    ("fake.c", include_str!("native/fake.c")),
+    ("preload.c", include_str!("native/preload.c")),
+    ("resident.c", include_str!("native/resident.c")),
+    ("restic-cheap-key", include_str!("../lab/restic-cheap-key")),
+];
 const PACKAGES: [&str; 8] =
     ["curl", "iproute2", "iputils-ping", "openssh-client", "openssl", "pacemaker-cli-utils", "procps", "restic"];
 
@@ -24,10 +33,12 @@ pub(crate) fn build() -> Result<PathBuf> {
         std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).or_else(home).context("HOME is not set")?.join("hapair");
     let say = |text: &str| eprintln!("simulator: {text}");
     let tar = rootfs::tar(&cache, "bookworm", &PACKAGES, &[], &say)?;
-    let fakes = programs::names().chain(client::DAEMONS).collect::<Vec<_>>().join(" ");
-    let parts = [include_str!("image.sh"), tar.to_str().unwrap(), include_str!("preload.c"), &fakes];
+    let (fakes, daemons) = (programs::names().collect::<Vec<_>>().join(" "), daemon::NAMES.join(" "));
+    let (script, arguments) = (include_str!("image.sh"), [tar.to_str().unwrap(), &fakes, &daemons]);
+    let parts = [&[script], &arguments[..], &SOURCES.map(|(_, text)| text)].concat();
     cache::entry(&cache, "simulated-node", "", &parts, &say, |folder| {
-        std::fs::create_dir(folder)?;
-        shell(folder, parts[0], &[&parts[1..], &[std::env::current_exe()?.to_str().unwrap()]].concat())
+        std::fs::create_dir_all(folder.join("sources"))?;
+        SOURCES.iter().try_for_each(|(name, text)| std::fs::write(folder.join("sources").join(name), text))?;
+        shell(folder, script, &[&arguments[..], &[std::env::current_exe()?.to_str().unwrap()]].concat())
     })
 }

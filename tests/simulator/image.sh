@@ -1,23 +1,34 @@
 #!/bin/sh
-# image.sh ROOTFS-TAR PRELOAD-SOURCE FAKE-PROGRAMS SIMULATOR: makes the current folder the root of a simulated machine.
+# image.sh ROOTFS-TAR FAKE-PROGRAMS DAEMONS SIMULATOR: makes the current folder the root of a simulated machine.
 set -eu
 tar --exclude='./dev/*' --no-same-owner -xf "$1"
-mkdir -p simulator usr/lib/real etc/drbd.d etc/corosync/qdevice/net etc/corosync/qnetd/nssdb etc/lvm etc/network var/lib/pacemaker/cib
+mkdir -p simulator usr/lib/daemons usr/lib/real etc/drbd.d etc/corosync/qdevice/net etc/corosync/qnetd/nssdb etc/lvm etc/network var/lib/pacemaker/cib
 # hapair and the simulator are built for this machine's C library, which may be newer.
 for library in $(ldd "$4" | grep -o '/[^ ]*'); do
 	for file in "$library" "${library%/*}/libm.so.6"; do
 		[ ! -e "$file" ] || cp -L --remove-destination "$file" "usr/lib/$(uname -m)-linux-gnu/"
 	done
 done
-printf %s "$2" | cc -O2 -Wall -Wextra -U_FORTIFY_SOURCE -shared -fPIC -x c -o usr/lib/simulator.so -
+compile() { cc -O2 -Wall -Wextra -U_FORTIFY_SOURCE "$@"; }
+compile -shared -fPIC -o usr/lib/simulator.so sources/preload.c
+compile -shared -fPIC -o usr/lib/resident.so sources/resident.c
+# A case starts these thousands of times, and a static program starts fastest.
+for program in enter fake; do compile -static -o usr/lib/$program sources/$program.c; done
 echo /usr/lib/simulator.so >etc/ld.so.preload
+install sources/restic-cheap-key usr/lib/
+printf '#!/bin/sh\nexec /usr/lib/restic-cheap-key /usr/bin/restic "$@"\n' | install /dev/stdin usr/local/bin/restic
+rm -r sources
 
-for program in $3; do
-	for file in "usr/bin/$program" "usr/sbin/$program"; do
+replace() { # replace PROGRAM TARGET
+	for file in "usr/bin/$1" "usr/sbin/$1"; do
 		[ ! -e "$file" ] || mv "$file" usr/lib/real/
-		ln -sf /simulator/simulator "$file"
+		ln -sf "$2" "$file"
 	done
-done
+}
+for program in $2; do replace "$program" /usr/lib/fake; done
+for program in $3; do replace "$program" /simulator/simulator; done
+# SBD is both a tool and a daemon.
+ln -s /simulator/simulator usr/lib/daemons/sbd
 ln -s /simulator/hapair usr/bin/hapair
 # Nothing is lost in a simulated power cut, and `sync` would wait for this machine's disks. No demo guest's initramfs is ever booted.
 for program in sync busybox cpio; do ln -sf true usr/bin/$program; done

@@ -58,7 +58,7 @@ pub(crate) fn file(machine: &Machine, volume: &str) -> PathBuf {
     machine.path(&format!("/dev/volumes/{volume}"))
 }
 
-/// A file of zeros that passes for a block device (`preload.c`).
+/// A file of zeros that passes for a block device (`native/preload.c`).
 pub(crate) fn create_device(path: &Path, bytes: u64) -> Result<File> {
     let file = File::create(path)?;
     file.set_permissions(fs::Permissions::from_mode(0o1660))?;

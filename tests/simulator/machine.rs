@@ -18,6 +18,8 @@ use crate::{apt, corosync, drbd, guest, hardware, journal, lvm, pacemaker, ssh, 
 
 pub(crate) const NAMES: [&str; 3] = ["node1", "node2", "witness"];
 pub(crate) const WITNESS: usize = 2;
+/// The file from which `native/fake.c` learns which machine it runs on.
+const IDENTITY: &str = "/sys/boot";
 /// The time from power-on to the first process.
 const FIRMWARE: Time = 15 * SECOND;
 
@@ -75,6 +77,8 @@ pub(crate) struct System {
     pub(crate) boot: Boot,
     pub(crate) began: Time,
     init: Daemon,
+    /// The path of the program `native/enter.c`.
+    enter: PathBuf,
     /// What was last written to the files that show the simulated state.
     published: BTreeMap<String, String>,
     pub(crate) systemd: systemd::Manager,
@@ -176,8 +180,8 @@ impl Machine {
 impl System {
     /// A program on this machine, in a process group of its own.
     pub(crate) fn command(&self, words: &[impl AsRef<str>]) -> Command {
-        let mut command = Command::new("/usr/bin/nsenter");
-        command.args(["--mount", "--pid", "--uts", "--net", "--root", "--wd", "--target", &self.init.pid]);
+        let mut command = Command::new(&self.enter);
+        command.arg(&self.init.pid);
         command.args(words.iter().map(AsRef::as_ref)).env_clear().envs([("HOME", "/root"), ("USER", "root")]);
         command.env("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin").process_group(0);
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -299,6 +303,7 @@ pub(crate) fn boot(world: &mut World, node: usize) -> Result<()> {
         boot,
         began,
         init,
+        enter: world.image.join(crate::image::ENTER),
         published,
         systemd,
         drbd,
@@ -307,7 +312,7 @@ pub(crate) fn boot(world: &mut World, node: usize) -> Result<()> {
         pacemaker: None,
         drops_udp,
     });
-    machine.write(crate::client::IDENTITY, &serde_json::to_string(&boot)?)?;
+    machine.write(IDENTITY, &serde_json::to_string(&boot)?)?;
     machine.write("/sys/proc/sys/kernel/random/boot_id", &format!("{id}\n"))?;
     hardware::describe(machine, node)?;
     if !machine.disks.lvm.is_manual {

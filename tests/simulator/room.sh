@@ -1,8 +1,8 @@
 #!/bin/sh
-# room.sh SIMULATOR HAPAIR SAVED-PAIR: the folders and cables of two nodes and a witness, in the simulator's own namespaces.
+# room.sh SIMULATOR HAPAIR SAVED-PAIR IMAGE: the folders and cables of two nodes and a witness, in the simulator's own namespaces.
 set -eu
 mkdir -p bin desk/.ssh machines shared
-for program in ssh ssh-keyscan ipmitool; do ln -s "$1" bin/$program; done
+for program in ssh ssh-keyscan ipmitool; do ln -s "$4/usr/lib/fake" bin/$program; done
 : >shared/simulator && mount --bind "$1" shared/simulator
 : >shared/hapair && mount --bind "$2" shared/hapair
 mount -t tmpfs tmpfs machines

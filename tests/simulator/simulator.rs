@@ -4,15 +4,14 @@
 //!     simulator HAPAIR ANSWERS COMMAND...
 //!
 //! runs the command next to a pair that is installed with these answers, with the variables of `tests/lab/run`. When
-//! invoked under any other name, this program acts as one of a node's fake programs, and forwards the call to the
-//! simulator.
+//! invoked under any other name, this program stands in for one of a node's daemons.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr, clippy::print_stdout)]
 
 mod apt;
 mod call;
-mod client;
 mod clock;
 mod corosync;
+mod daemon;
 mod drbd;
 mod guest;
 mod hardware;
@@ -46,7 +45,7 @@ const INSIDE: &str = "--inside";
 fn main() -> Result<ExitCode> {
     let words: Vec<String> = std::env::args().collect();
     match words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        [name, ..] if !name.ends_with("simulator") => client::run(&words),
+        [name, ..] if !name.ends_with("simulator") => daemon::run(name),
         [_, INSIDE, folder, image, hapair, answers, saved, ref command @ ..] => {
             let status = simulate(Path::new(folder), image, hapair, answers, saved, command);
             status.map(|()| ExitCode::SUCCESS).map_err(|error| world::abort(&error))
@@ -90,7 +89,7 @@ fn in_namespaces(paths: [&Path; 4], command: &[&str]) -> Result<()> {
 /// pair.
 fn simulate(folder: &Path, image: &str, hapair: &str, answers: &str, saved: &str, command: &[&str]) -> Result<()> {
     let own = std::env::current_exe()?;
-    shell(folder, include_str!("room.sh"), &[own.to_str().unwrap(), hapair, saved])?;
+    shell(folder, include_str!("room.sh"), &[own.to_str().unwrap(), hapair, saved, image])?;
     World::start(folder, PathBuf::from(image))?;
     let place = folder.display();
     let options = format!("--answers {place}/desk/answers.yaml --state-dir {place}/desk/state");

@@ -27,8 +27,9 @@ pub(super) fn on_file(
     let machine = &world.machines[node];
     machine.write(FILE, cib)?;
     machine.write("/run/cib.input", input)?;
-    let mut command = world.system(node).unwrap().command(&[format!("/usr/lib/real/{}", words[0])]);
-    command.args(&words[1..]).env("CIB_file", FILE).env("CIB_shadow_dir", "/run");
+    let mut command = world.system(node).unwrap().command(words);
+    // With this variable, the fake program runs the real tool.
+    command.env("CIB_file", FILE).env("CIB_shadow_dir", "/run");
     let mut reply = Reply::from(command.stdin(std::fs::File::open(machine.path("/run/cib.input"))?).output()?);
     reply.errors = reply.errors.split_inclusive('\n').filter(|line| !line.starts_with("Schema validation")).collect();
     Ok((reply, machine.read(FILE)))
