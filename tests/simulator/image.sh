@@ -16,7 +16,7 @@ compile -shared -fPIC -o usr/lib/resident.so sources/resident.c
 for program in enter fake; do compile -static -o usr/lib/$program sources/$program.c; done
 echo /usr/lib/simulator.so >etc/ld.so.preload
 install sources/restic-cheap-key usr/lib/
-printf '#!/bin/sh\nexec /usr/lib/restic-cheap-key /usr/bin/restic "$@"\n' | install /dev/stdin usr/local/bin/restic
+printf '#!/bin/sh\nexec /usr/lib/restic-cheap-key /usr/bin/restic "$@"\n' | install /dev/stdin usr/sbin/restic
 rm -r sources
 
 replace() { # replace PROGRAM TARGET
