@@ -16,7 +16,7 @@ const SOURCES: [(&str, &str); 5] = [
     ("fake.c", include_str!("native/fake.c")),
     ("preload.c", include_str!("native/preload.c")),
     ("resident.c", include_str!("native/resident.c")),
-    ("restic-cheap-key", include_str!("../lab/restic-cheap-key")),
+    ("restic-cheap-key", include_str!("restic-cheap-key")),
 ];
 const PACKAGES: [&str; 8] =
     ["curl", "iproute2", "iputils-ping", "openssh-client", "openssl", "pacemaker-cli-utils", "procps", "restic"];

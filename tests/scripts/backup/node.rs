@@ -54,7 +54,7 @@ impl Node {
             &format!("description {DESCRIPTION}\nconfig {root}/web.xml\nvolume 0 {root}/{DISK}\n"),
         );
         node.write(DISK, "a disk");
-        let cheap_key = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/restic-cheap-key");
+        let cheap_key = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/simulator/restic-cheap-key");
         node.stand_in("restic", &format!("exec '{cheap_key}' {} \"$@\"", restic()));
         node.stand_in("ssh", "exit 255");
         node.stand_in("findmnt", "");
