@@ -135,15 +135,15 @@ in-use:
   seconds: 929
   inputs: ad49bbb4b7e6500a
 install-everyday:
-  commit: 7cbec281
-  date: 2027-01-08T02:30:01Z
-  seconds: 1972
-  inputs: dabf3b5cd6409c05
+  commit: a5915838
+  date: 2027-01-08T10:44:44Z
+  seconds: 3175
+  inputs: 1f7f812f674fe485
 install-ocfs2:
-  commit: 7cbec281
-  date: 2027-01-08T02:42:31Z
-  seconds: 748
-  inputs: f04f7c2c322d222a
+  commit: a5915838
+  date: 2027-01-08T10:58:48Z
+  seconds: 843
+  inputs: f2697ac43eff218a
 installed-12:
   commit: 0c7d00db
   date: 2027-01-04T09:23:07Z
@@ -320,10 +320,10 @@ survivor:
   seconds: 1958
   inputs: f65fa5865cf508b4
 test:
-  commit: 7cbec281
-  date: 2027-01-08T02:35:43Z
-  seconds: 2314
-  inputs: 38a542aff95be8da
+  commit: a5915838
+  date: 2027-01-08T10:48:35Z
+  seconds: 3406
+  inputs: 4dd385163a59b6bf
 try-deb:
   commit: 6cada13c
   date: 2027-01-01T19:47:45Z
