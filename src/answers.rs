@@ -30,6 +30,7 @@ pub mod schema;
 pub mod settings;
 pub(crate) mod spelling;
 mod storage;
+pub mod system;
 mod timing;
 pub mod tree;
 mod user_data;
@@ -66,6 +67,7 @@ pub use origin::{DiskFormat, Download, Machine, Origin};
 pub use packages::Packages;
 pub use provisioning::{CloudInit, Os, Provisioning, UNMIRRORED_TPM};
 pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};
+pub use system::System;
 pub use timing::{Timeouts, Timing};
 pub use vms::{Disk, Firmware, Image, Interface, TextFile, Vm, VmSource};
 pub use web::Web;
@@ -116,6 +118,9 @@ pub struct Answers {
     pub platform: String,
     /// The two nodes, in the order of the file: the first is node number 0 of OCFS2 and number 1 of Corosync.
     pub nodes: [NodeAnswers; 2],
+    /// The operating system that hapair installs on nodes with `system_disks`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub system: Option<System>,
     /// DRBD and the file system.
     pub storage: Storage,
     pub hypervisor: Hypervisor,
@@ -184,6 +189,7 @@ impl Answers {
         let mut all = self.fencing.method.secrets();
         all.extend(self.alerts.iter_mut().flat_map(Alerts::secrets));
         all.extend(self.backup.iter_mut().flat_map(Backup::secrets));
+        all.extend(self.system.iter_mut().filter_map(System::secret));
         all.extend(self.ups.iter_mut().filter_map(Ups::secret));
         all
     }

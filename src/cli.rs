@@ -86,6 +86,8 @@ pub struct InstallArgs {
     #[arg(long)]
     pub continue_after_reboot: bool,
     #[command(flatten)]
+    pub boot: crate::features::image::media::Options,
+    #[command(flatten)]
     pub run: RunArgs,
 }
 

@@ -3,6 +3,7 @@
 pub mod alone;
 pub mod answers_file;
 pub mod ask;
+pub(crate) mod bootstrap;
 pub mod check;
 pub mod config;
 pub mod consent;
@@ -38,6 +39,7 @@ pub mod script;
 pub mod status;
 pub mod step;
 pub mod steps;
+pub mod system;
 pub mod undo;
 pub mod update;
 pub mod vm;

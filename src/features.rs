@@ -5,6 +5,7 @@
 pub mod alerts;
 pub mod backup;
 pub mod copies;
+pub mod image;
 pub mod import;
 pub mod ups;
 pub mod users;
@@ -175,6 +176,14 @@ impl Feature {
 #[derive(Debug, Subcommand)]
 #[allow(clippy::large_enum_variant, reason = "there is only one")]
 pub enum Command {
+    /// Build a bootable image for servers without a system
+    ///
+    /// The image boots from a USB stick or a BMC's virtual CD, and contains hapair and all packages of a pair. Booting it
+    /// writes to no disk.
+    Image(image::build::Options),
+    /// On the live system: set up the network, or show the console's menu
+    #[command(hide = true, subcommand)]
+    Live(image::live::LiveCommand),
     /// Manage who may use the nodes' web page and API
     ///
     /// The page is set up by `install`, from the section `web` of the answers file. A change needs only one node to be
@@ -230,6 +239,8 @@ impl Command {
     /// Runs the subcommand, and returns the exit code.
     pub fn run(self, global_options: &GlobalOptions) -> Result<u8> {
         match self {
+            Self::Image(options) => image::build::run(&options, global_options).map(|()| exit::DONE),
+            Self::Live(command) => image::live::run(command, global_options),
             Self::User { args, command } => {
                 let setup = args.target(global_options, "user")?.load_live()?;
                 users::command::run(&setup, &command, args.dry_run, args.format)

@@ -2,7 +2,6 @@
 
 pub mod absence;
 pub mod bmc;
-pub mod cache;
 pub mod checked;
 pub mod command;
 mod control;
@@ -37,6 +36,7 @@ use anyhow::{Context, Result, bail};
 
 use crate::answers::load::Secrets;
 use crate::answers::{Answers, Connection, FencingMethod, LabProfile, Layout, load};
+use crate::cache;
 use crate::command::{print, print_message};
 use crate::exit;
 use crate::node::ssh::Ssh;
@@ -50,7 +50,7 @@ use options::Engine;
 use program::Program;
 use proof::ProofContext;
 use scenario::Scenario;
-use spec::{cache_folder, spec};
+use spec::spec;
 use times::Times;
 use wait::{Interrupted, Wait};
 
@@ -85,7 +85,7 @@ pub fn run(args: &Options, global_options: GlobalOptions, scenario: &dyn Scenari
     let (scratch, _lock) = match std::env::var_os(SCRATCH) {
         // The outer process holds the lock.
         Some(path) if uml::inside() => (PathBuf::from(path), None),
-        _ => cache::run_folder(&cache_folder()?).map(|(path, lock)| (path, Some(lock)))?,
+        _ => cache::run_folder(&cache::folder()?).map(|(path, lock)| (path, Some(lock)))?,
     };
     let result = rehearse(args, scenario, engine, answers, global_options, &scratch);
     if !args.keep {
@@ -109,7 +109,7 @@ fn engine(args: &Options) -> Result<Engine> {
 
 /// Does everything that needs the network, then runs this program again in its own namespace.
 fn run_in_namespace(args: &Options, answers: &Answers, global_options: &GlobalOptions) -> Result<u8> {
-    let (scratch, _lock) = cache::run_folder(&cache_folder()?)?;
+    let (scratch, _lock) = cache::run_folder(&cache::folder()?)?;
     let spec = spec(args, Engine::Uml, answers, global_options, &scratch)?;
     uml::prepare(&spec, &|text| print_message(text))?;
     let words: Vec<OsString> = std::env::args_os().skip(1).collect();

@@ -4,6 +4,7 @@
 //! Each module imports only from those below it in the list in `docs/architecture.md`; `tests/files/imports.rs` enforces that.
 
 pub mod answers;
+pub mod cache;
 pub mod change;
 pub mod cli;
 pub mod command;
@@ -13,6 +14,7 @@ pub mod drill;
 pub mod encoding;
 pub mod exit;
 pub mod features;
+mod file_server;
 pub mod folder;
 pub mod lab;
 pub mod node;

@@ -22,6 +22,7 @@ use hapair::drill::injector::NoInjector;
 use hapair::exit;
 use hapair::exit::WrongUsage;
 use hapair::features;
+use hapair::features::image::media;
 use hapair::lab;
 use hapair::plan::step::Catalog;
 use hapair::run::audit;
@@ -32,6 +33,9 @@ use hapair::run::setup::{GlobalOptions, Purpose, Setup};
 use hapair::ui::report::Format;
 
 fn main() -> ExitCode {
+    if let Some(password) = hapair::node::live::requested_password() {
+        return ExitCode::from(print(&password).unwrap_or(exit::STEP_FAILED));
+    }
     if let Some(code) = features::run_node_program() {
         return ExitCode::from(code);
     }
@@ -52,28 +56,33 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
     let find = |answers, command| Target::find(answers, global_options, command);
     let this_node = Target { source: Source::ThisNode, options: global_options.clone() };
     let Some(command) = cli.command else {
-        let InstallArgs { answers, continue_after_reboot, run } = cli.install;
+        let InstallArgs { answers, continue_after_reboot, boot, run } = cli.install;
         if answers.is_none() && global_options.hosts.is_empty() {
             if run.dry_run || continue_after_reboot || run.skip_fencing_proof.is_some() || run.format != Format::Text {
                 let why = "--dry-run, --continue-after-reboot, --skip-fencing-proof and --format json are for an install from an answers file, not for the wizard: add --answers FILE";
                 return Err(WrongUsage(why.to_owned()).into());
             }
+            if boot.is_set() {
+                return Err(
+                    WrongUsage("--boot needs the BMCs of an answers file: add --answers FILE".to_owned()).into()
+                );
+            }
             may_ignore(&run.ignore)?;
             return ask::run(None, global_options, &AfterWizard::Install { ignore: run.ignore });
         }
-        return install(find(answers, "install")?, run, continue_after_reboot, None);
+        return install(find(answers, "install")?, run, continue_after_reboot, &boot, None);
     };
     if !global_options.hosts.is_empty() && matches!(command, Command::Ask { .. } | Command::Rehearse(_)) {
         return Err(WrongUsage("--host is for a pair that is installed; leave it out".to_owned()).into());
     }
     match command {
         Command::Ask { answers } => ask::run(answers.as_deref(), global_options, &AfterWizard::Save),
-        Command::Install(InstallArgs { answers, continue_after_reboot, run }) => {
-            install(find(answers, "install")?, run, continue_after_reboot, None)
+        Command::Install(InstallArgs { answers, continue_after_reboot, boot, run }) => {
+            install(find(answers, "install")?, run, continue_after_reboot, &boot, None)
         }
         Command::Step { id, answers, with_needs, run } => {
             command::step::known(&Catalog::load(global_options.steps_dir.as_deref())?, &id)?;
-            install(find(answers.answers, "step")?, run, false, Some((id, with_needs)))
+            install(find(answers.answers, "step")?, run, false, &media::Options::default(), Some((id, with_needs)))
         }
         Command::Check { answers, ignore } => {
             may_ignore(&ignore)?;
@@ -331,6 +340,7 @@ fn install(
     target: Target,
     args: RunArgs,
     continue_after_reboot: bool,
+    boot: &media::Options,
     step: Option<(String, bool)>,
 ) -> anyhow::Result<u8> {
     may_ignore(&args.ignore)?;
@@ -350,6 +360,8 @@ fn install(
         );
         return Err(WrongUsage(why).into());
     }
+    let attached = media::boot(&setup, boot, args.confirm.as_deref(), args.dry_run)?;
+    let setup = if args.dry_run { setup } else { command::system::connect(setup, &cancel)? };
     command::root_key::install(&setup, args.dry_run)?;
     let mut setup = Setup { ignore: args.ignore, ..setup.compared(Purpose::Propose)? };
     setup.answers.fencing.skip_proof = args.skip_fencing_proof.is_some();
@@ -370,7 +382,11 @@ fn install(
             ..Options::new(&cancel, command_line(&target.source))
         },
     };
-    install::run_with_images(setup, &run)
+    let code = install::run_with_images(setup, &run)?;
+    if code == exit::DONE {
+        attached.eject();
+    }
+    Ok(code)
 }
 
 /// Prints the warnings about the answers file, for commands that show no notes.

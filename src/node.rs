@@ -9,6 +9,7 @@ pub mod child;
 pub mod fallback;
 pub mod host_key;
 pub mod interactive;
+pub mod live;
 pub mod local;
 pub mod login;
 pub mod named;

@@ -146,6 +146,11 @@ impl Plan {
         } else if source.found.is_joining {
             single::fence_before_copying(&mut plan)?;
         }
+        if source.found.is_live {
+            for step in plan.steps.iter_mut().filter(|it| it.skipped.is_none() && !it.step.installs_system()) {
+                (step.skipped, step.actions) = (Some("follows once the system is installed".to_owned()), Vec::new());
+            }
+        }
         plan.ask_for_packages_once();
         Ok(plan)
     }
@@ -227,7 +232,7 @@ fn skip_reason(step: &Step, choices: &Choices) -> String {
     if choices.get("nftables").is_some_and(|has| has == "false") && step.when.contains_key("nftables") {
         return "not rehearsed by this engine: its kernel has no nftables".to_owned();
     }
-    if let Some(section) = ["fix", "interfaces", "networks", "web"]
+    if let Some(section) = ["fix", "system", "interfaces", "networks", "web"]
         .into_iter()
         .chain(crate::features::sections().filter(|section| section.changes_alone).map(|section| section.key))
         .find(|key| step.when.contains_key(*key))

@@ -130,6 +130,18 @@ static PAIR: &[Field] = &[
         Optional,
         "The default gateway, if the node reaches it through this network interface.",
     ),
+    field(
+        "nodes[].system_disks",
+        Kind::Texts(&form::SERIAL),
+        Optional,
+        "For a server that was booted from hapair's image: the serial number of the disk on which hapair installs Debian, or two serial numbers for RAID 1. Without a `device`, the rest of these disks stores the VMs.",
+    ),
+    field(
+        "nodes[].erase_system_disks",
+        Kind::Texts(&form::SERIAL),
+        Optional,
+        "The serial number of each system disk that holds data, as your consent to destroy that data. For a disk with a system that hapair has installed, give the ID from the error message instead.",
+    ),
     text(
         "nodes[].volume_group",
         &form::VOLUME_GROUP,
@@ -139,7 +151,7 @@ static PAIR: &[Field] = &[
     text(
         "nodes[].device",
         &form::DEVICE,
-        When("there is neither `storage.device` nor `volume_group`"),
+        When("there is no `storage.device`, `volume_group` or `system_disks`"),
         "The partition that DRBD mirrors on this node. Overrides `storage.device`.",
     ),
     text(
@@ -147,6 +159,25 @@ static PAIR: &[Field] = &[
         &form::ERASE,
         Optional,
         "Serial number or by-id name of the disk, as your consent to destroy the data on the backing device. Not required for an empty device.",
+    ),
+    field(
+        "system",
+        Kind::Section,
+        Optional,
+        "Settings of the Debian that hapair installs on `system_disks`. Later changes don't affect an installed node.",
+    ),
+    text(
+        "system.size",
+        &form::SYSTEM_SIZE,
+        Default("32G"),
+        "Size of the root file system, at least 8G. On a node with a separate `device`, the root file system fills the system disks instead.",
+    ),
+    field("system.name_servers", Kind::Texts(&form::SERVER), Optional, "The DNS servers of the nodes."),
+    text("system.time_zone", &form::TIME_ZONE, Default("Etc/UTC"), "The nodes' time zone, such as Europe/Berlin."),
+    secret(
+        "system.root_password_hash",
+        Optional,
+        "Root's password for the console, as `openssl passwd -6` prints it. Without this key, root can log in only with an SSH key.",
     ),
     field("storage", Kind::Section, Optional, "The mirrored storage of the VMs."),
     text(

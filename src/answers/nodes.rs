@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::HypervisorKind;
 use super::load::read::{Located, Reader, Section};
 use super::load::{net, value};
+use super::system::VM_DEVICE;
 use super::written::File;
 use super::{Answers, Create, Layout, StaticAddress};
 
@@ -37,6 +38,12 @@ pub struct NodeAnswers {
     /// The static addresses that hapair assigns to the node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub interfaces: Vec<StaticAddress>,
+    /// Serial numbers of the one or two disks on which hapair installs the operating system.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub system_disks: Vec<String>,
+    /// Consent to destroy the data on the system disks.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub erase_system_disks: Vec<String>,
     /// The user's volume group, in which hapair creates the backing device.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub volume_group: Option<String>,
@@ -93,6 +100,8 @@ impl NodeAnswers {
         for (index, interface) in self.interfaces.iter().enumerate() {
             interface.write(file, &at(&format!("interfaces[{index}]")))?;
         }
+        file.set(&at("system_disks"), &self.system_disks)?;
+        file.set(&at("erase_system_disks"), &self.erase_system_disks)?;
         match &self.volume_group {
             Some(group) => file.set(&at("volume_group"), group)?,
             None => file.set(&at("device"), &self.device)?,
@@ -124,7 +133,7 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
         }
         if node.initial_ssh == Some(Connection::Local) {
             report("initial_ssh", "is for a node that is reached over SSH; delete this line");
-        } else if node.initial_ssh.is_some() && node.host_key.is_none() {
+        } else if node.initial_ssh.is_some() && node.host_key.is_none() && node.system_disks.is_empty() {
             report("initial_ssh", "needs `host_key`, by which hapair knows the node at its new address");
         }
     }
@@ -140,6 +149,8 @@ struct Draft {
     login_user: Option<String>,
     host_key: Option<String>,
     interfaces: Vec<StaticAddress>,
+    system_disks: Vec<String>,
+    erase_system_disks: Vec<String>,
     volume_group: Option<String>,
     address: Option<Located<Ipv4Addr>>,
     second: Option<Located<Ipv4Addr>>,
@@ -160,6 +171,8 @@ impl Draft {
             login_user: self.login_user,
             host_key: self.host_key,
             interfaces: self.interfaces,
+            system_disks: self.system_disks,
+            erase_system_disks: self.erase_system_disks,
             volume_group: self.volume_group,
             address: self.address?.value,
             second_address: self.second.map(|got| got.value),
@@ -226,12 +239,13 @@ impl Reader<'_> {
             self.refuse(got, "takes the place of `device`; delete one of the two");
         }
         let own = if node.has("volume_group") { Some(MAPPED_DEVICE.to_owned()) } else { own };
+        let has_system = node.has("system_disks");
         let later = self.read(node, "later", value::flag).filter(|got| got.value);
         if let Some(got) = later.as_ref().filter(|got| got.path.starts_with("nodes[0]")) {
             self.refuse(got, "is for the second node; list the machine that you have first");
         }
         let later = later.is_some();
-        if !later && !shared && !node.has("device") && !node.has("volume_group") {
+        if !later && !shared && !has_system && !node.has("device") && !node.has("volume_group") {
             let why = "set `storage.device` for both nodes, or `device` for each node";
             self.missing(node, "device", why);
         }
@@ -242,11 +256,13 @@ impl Reader<'_> {
             initial_ssh: self.take(node, "initial_ssh", net::reach),
             login_user: self.take(node, "login_user", net::login_user),
             interfaces: Vec::new(),
+            system_disks: self.serial_numbers(node, "system_disks"),
+            erase_system_disks: self.serial_numbers(node, "erase_system_disks"),
             volume_group: group.map(|got| got.value),
             host_key: self.take(node, "host_key", net::host_key),
             address: self.read(node, "address", net::address),
             second: self.read(node, "second_address", net::address),
-            device: own.or_else(|| device.map(|got| got.value.clone())),
+            device: own.or_else(|| device.map(|got| got.value.clone())).or(has_system.then(|| VM_DEVICE.to_owned())),
             erase: self.take(node, "erase", value::erase),
         }
     }

@@ -16,6 +16,7 @@ pub fn text(answers: &Answers) -> Result<String> {
         cluster,
         platform,
         nodes,
+        system,
         storage,
         hypervisor,
         packages,
@@ -39,6 +40,9 @@ pub fn text(answers: &Answers) -> Result<String> {
     file.set("platform", platform)?;
     for (index, node) in nodes.iter().enumerate() {
         node.write(&mut file, &format!("nodes[{index}]"))?;
+    }
+    if let Some(system) = system {
+        system.write(&mut file)?;
     }
     storage.write(&mut file)?;
     hypervisor.write(&mut file)?;

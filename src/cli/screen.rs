@@ -6,7 +6,7 @@ use clap::Command;
 
 /// The commands in groups, in the order in which you need them for a pair.
 pub const GROUPS: &[(&str, &[&str])] = &[
-    ("Set up", &["ask", "install", "step", "schema"]),
+    ("Set up", &["image", "ask", "install", "step", "schema"]),
     ("Inspect", &["check", "plan", "render", "steps", "explain"]),
     ("Try out", &["rehearse"]),
     ("Operate", &["status", "events", "web", "vm", "node", "recover", "drill"]),

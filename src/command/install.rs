@@ -6,7 +6,7 @@ use crate::answers::{Layout, Vm};
 use crate::command::answers_file::with_disk;
 use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::command::plan::NOTHING_TO_DO;
-use crate::command::{alone, first_login, readdress, step};
+use crate::command::{alone, first_login, readdress, step, system};
 use crate::diagnosis::preflight;
 use crate::exit;
 use crate::node::At;
@@ -103,7 +103,7 @@ pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
     let may_prepare = run.steps.is_none() && !run.options.dry_run && run.extent != Extent::CatchUp;
     match attempt(setup, run, may_prepare)? {
         Pass::Prepared => Ok(attempt(setup, run, false)?.exit()),
-        Pass::Replayed => self::run(setup, run),
+        Pass::Outdated => self::run(setup, run),
         Pass::Joins => super::join::run(setup, &run.command, &run.options, &|setup, options, is_part_of_join| {
             self::run(setup, &Run { is_part_of_join, ..Run::whole(&run.command, options.clone()) })
         }),
@@ -117,8 +117,8 @@ pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
 /// first steps for this get those steps in a separate pass (`Prepared`), and are then surveyed again.
 enum Pass {
     Prepared,
-    /// A node has run the commands that it had missed, so the survey is out of date.
-    Replayed,
+    /// The survey is out of date: a node has run the commands that it had missed, or has started its new system.
+    Outdated,
     /// Nothing was done: the second node has to join a node that was installed alone.
     Joins,
     Ended(u8),
@@ -160,6 +160,30 @@ fn prepare(session: &Session<'_>, runner: &Runner<'_>, whole: &Plan) -> Result<P
     Ok(if code == exit::DONE { Pass::Prepared } else { Pass::Ended(code) })
 }
 
+/// Installs the operating system on the nodes that run hapair's live system.
+fn install_system(session: &Session<'_>, run: &Run<'_>, runner: &Runner<'_>) -> Result<Pass> {
+    let (setup, mut plan) = (session.setup, session.plan()?);
+    let is_later = |id: &&String| setup.catalog.step(id).is_some_and(|step| !step.installs_system());
+    let later = run.steps.iter().flatten().find(is_later);
+    if let (Some(id), false) = (later, run.with_needs) {
+        let what = format!("the step {id} needs an installed system, but a node runs from hapair's image");
+        return Err(
+            refused(None, what, &format!("run {} first", setup.command("step system-start --with-needs"))).into()
+        );
+    }
+    let goes_on = run.steps.is_none() || later.is_some();
+    let wanted = if goes_on { None } else { steps(session, run, &plan)? };
+    plan.steps.retain(|it| it.step.installs_system() && wanted.as_ref().is_none_or(|ids| ids.contains(&it.step.id)));
+    let summary = goes_on.then(|| "Debian is installed; the install goes on.".to_owned());
+    let mut operation = Operation { is_on_live_system: true, ..Operation::new(plan, summary) };
+    operation.preflight = Some(Box::new(|| {
+        check(session, false, &[], None, &|text| runner.note(text))?;
+        if run.options.dry_run { Ok(()) } else { system::begin(session, goes_on) }
+    }));
+    let code = runner.execute(session, operation)?;
+    Ok(if code == exit::DONE && goes_on && !run.options.dry_run { Pass::Outdated } else { Pass::Ended(code) })
+}
+
 fn run_pass(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> Result<Pass> {
     // What the answers alone rule out is refused before any node is contacted.
     if let Some(why) = setup.answers.refusals().first() {
@@ -167,6 +191,10 @@ fn run_pass(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool
     }
     let connect = if run.extent == Extent::PairOrAlone { alone::connect_to_install } else { Setup::connect };
     let (mut session, mut settled) = runner.survey_with(&connect)?;
+    if session.survey.found.is_live {
+        return install_system(&session, run, runner);
+    }
+    setup.forget_live_systems()?;
     if let Some(pass) = replay(&session, run, runner)? {
         return Ok(pass);
     }
@@ -254,7 +282,7 @@ fn replay(session: &Session<'_>, run: &Run<'_>, runner: &Runner<'_>) -> Result<O
     }
     let steps = vec![plan::alone::replay(ahead, &session.pair.at(ahead.peer()).name)];
     let code = runner.execute(session, Operation::new(Plan { steps, hash: plan::operation::run_id() }, None))?;
-    Ok(Some(if code == exit::DONE && !run.options.dry_run { Pass::Replayed } else { Pass::Ended(code) }))
+    Ok(Some(if code == exit::DONE && !run.options.dry_run { Pass::Outdated } else { Pass::Ended(code) }))
 }
 
 /// Returns the final steps that complete a pending address change or catch-up.

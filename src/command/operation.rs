@@ -83,6 +83,8 @@ pub(crate) struct Operation<'a> {
     pub(crate) sequential: bool,
     /// Locks the nodes before the first query. Only for a plan that the engine never refuses, since taking the locks is a change.
     pub(crate) locks_first: bool,
+    /// Takes no lock on the nodes, and stores nothing there. A live system would lose both when it reboots.
+    pub(crate) is_on_live_system: bool,
     /// Text that is shown before the run and before any prompt.
     pub(crate) preview: Option<String>,
     pub(crate) consent: Option<Consent<'a>>,
@@ -133,6 +135,7 @@ impl<'a> Operation<'a> {
             plan,
             sequential: false,
             locks_first: false,
+            is_on_live_system: false,
             preview: None,
             consent: None,
             preflight: None,
@@ -371,6 +374,9 @@ impl<'a> Runner<'a> {
     ) -> Result<Result<Ended, Box<Failure>>, Failure> {
         let Self { setup, options, is_urgent, .. } = *self;
         let (plan, edit, continuation) = (&operation.plan, operation.edit, operation.continuation.clone());
+        if operation.is_on_live_system {
+            return Ok(self.engine(&session.pair, log).run(plan, None));
+        }
         let claim = session.claim(log);
         let (both, keys) = (session.absent.is_none().then_some(&session.pair), self.keys.get());
         let has_begun = AtomicBool::new(false);

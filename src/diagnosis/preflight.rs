@@ -11,6 +11,7 @@ mod capacity;
 pub mod checks;
 pub mod guests;
 mod layout;
+mod live;
 mod machine;
 mod network;
 pub mod preparation;
@@ -234,7 +235,11 @@ pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
         belongings::renamed_devices,
         belongings::fencing,
     ];
-    run(&GROUPS, evidence)
+    let mut found = run(&GROUPS, evidence);
+    if evidence.facts.iter().any(|facts| facts.is_live) {
+        live::adapt(evidence, &mut found);
+    }
+    found
 }
 
 /// Runs the checks whose result a new or changed VM can alter. They need only the facts of `Depth::Plan`.

@@ -103,10 +103,15 @@ pub fn adapt_answers(mut answers: Answers, ground: &LabEnvironment) -> (Answers,
         if !std::mem::take(&mut node.interfaces).is_empty() {
             change(place("interfaces"), "a list".to_owned(), "none: the machines have their addresses");
         }
+        if !std::mem::take(&mut node.system_disks).is_empty() {
+            change(place("system_disks"), "a list".to_owned(), "none: the machines have their system");
+        }
+        node.erase_system_disks.clear();
         (node.initial_ssh, node.login_user, node.volume_group) = (None, None, None);
         node.erase = None;
         node.host_key = None;
     }
+    answers.system = None;
     change("packages.mirror".to_owned(), answers.packages.mirror.clone().unwrap_or_else(|| "none".to_owned()), "none");
     answers.packages.mirror = None;
     if let Create::Bytes(bytes) = answers.storage.create {

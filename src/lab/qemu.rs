@@ -11,7 +11,6 @@ mod management;
 mod monitor;
 mod probe;
 mod process;
-mod serve;
 
 use std::fmt::Write as _;
 use std::fs;
@@ -29,11 +28,11 @@ use self::chassis::Chassis;
 use self::clock::Clock;
 use self::hardware::Hardware;
 use self::management::HostEndpoint;
-use self::serve::Server;
 use super::bmc::{self, Bmc, Chassis as _};
-use super::cache;
 use super::machines::{Lab, Link, Login, Machine, MachineSpec, Sbd};
 use crate::answers::{self, HypervisorKind, LabProfile};
+use crate::cache;
+use crate::file_server::FileServer;
 use crate::random;
 
 /// Options of this engine in addition to the [`MachineSpec`].
@@ -59,7 +58,7 @@ pub struct Qemu {
     folder: PathBuf,
     scratch: PathBuf,
     /// The package source, which stops when the lab is dropped.
-    _server: Server,
+    _server: FileServer,
     /// Holds the sockets if the path of the scratch folder is too long for them.
     _sockets: Option<TempDir>,
 }
@@ -84,7 +83,8 @@ pub fn new(spec: &MachineSpec, options: &Options, say: &dyn Fn(&str)) -> Result<
     let folder = spec.scratch.join("qemu");
     fs::create_dir_all(&folder).with_context(|| format!("create {}", folder.display()))?;
     let (sockets, short) = sockets(&folder)?;
-    let server = Server::start(&base.packages)?;
+    // QEMU forwards the machines' connections to the loopback address, through `relay.pl`.
+    let server = FileServer::start(&base.packages, (Ipv4Addr::LOCALHOST, 0).into())?;
     let relay = folder.join("relay.pl");
     fs::write(&relay, include_str!("qemu/relay.pl")).with_context(|| format!("write {}", relay.display()))?;
     let authorized = identity::key_pair(&login_key(&folder), "hapair rehearse")?;
@@ -112,7 +112,7 @@ pub fn new(spec: &MachineSpec, options: &Options, say: &dyn Fn(&str)) -> Result<
             console,
             sockets: sockets.clone(),
             port,
-            repository: server.port(),
+            repository: server.address().port(),
             relay: relay.clone(),
             wires,
         })

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-use super::{cache, command, rootfs};
+use super::{command, rootfs};
+use crate::cache;
 
 /// Change this when the way a repository is built changes, so that older ones are no longer used.
 const EDITION: &str = "1";

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 
-use super::{cache, command};
+use super::command;
+use crate::cache;
 
 /// The packages of every machine in the lab, whatever the engine: a small Debian server with systemd and SSH, as an
 /// administrator finds it after installation, and no cluster software.

@@ -1,9 +1,9 @@
 //! Derives the specification of a rehearsal's machines from the answers and the options.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 
 use super::machines::{MachineSpec, Sbd};
 use super::mapping::{self, LabEnvironment};
@@ -18,17 +18,6 @@ const EMULATOR_MIB: u64 = 192;
 
 /// The packages that a witness setup needs, on the nodes and on the witness.
 const WITNESS: [&str; 2] = ["corosync-qdevice", "corosync-qnetd"];
-
-/// Where images are cached between runs.
-pub(super) fn cache_folder() -> Result<PathBuf> {
-    let base = match std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|dir| dir.is_absolute()) {
-        Some(dir) => dir,
-        None => PathBuf::from(std::env::var_os("HOME").context("no place for images: HOME is not set")?).join(".cache"),
-    };
-    let folder = base.join("hapair");
-    std::fs::create_dir_all(&folder).with_context(|| format!("creating {}", folder.display()))?;
-    Ok(folder)
-}
 
 /// The specification of the machines for these answers.
 pub(super) fn spec(
@@ -98,7 +87,7 @@ pub(super) fn spec(
         watchdog: setup.answers.fencing.method.watchdog().is_some(),
         preinstalled,
         offered,
-        cache: cache_folder()?,
+        cache: crate::cache::folder()?,
         scratch: scratch.to_owned(),
     })
 }

@@ -35,9 +35,10 @@ use self::outlet::Outlet;
 use self::pulse::Pulse;
 use self::witness::Witness;
 use super::bmc::{self, Bmc, Chassis as _};
+use super::command;
 use super::machines::{Lab, LabDisks, LabWitness, Link, Login, Machine, MachineSpec, Sbd};
-use super::{cache, command};
 use crate::answers::{self, HypervisorKind, LabProfile};
+use crate::cache;
 
 /// Memory of a machine without its guests: the cluster stack takes about 270 MiB, and the rest leaves room for a VM that is
 /// added later. Only what a machine uses is taken from the host.

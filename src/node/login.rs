@@ -99,7 +99,7 @@ pub fn copy_key_to_root(target: &Target) -> Result<()> {
 }
 
 /// The key that hapair will log in with, as one line.
-fn public_key(target: &Target) -> Result<String> {
+pub(super) fn public_key(target: &Target) -> Result<String> {
     let printed = |command: &mut Command| {
         command.output().ok().filter(|it| it.status.success()).and_then(|it| String::from_utf8(it.stdout).ok())
     };

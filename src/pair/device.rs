@@ -7,6 +7,7 @@ mod holds;
 
 pub use holds::{Consent, DeviceContent, Evidence};
 
+use crate::answers::system::VM_DEVICE;
 use crate::node::Cmd;
 use crate::pair::drbd::Generation;
 
@@ -187,7 +188,8 @@ pub fn parse(text: &str) -> Device {
             "sig" => d.signatures.extend(signature(value)),
             "head" => (d.head, d.unreadable) = (value != "zero", d.unreadable || value == "unreadable"),
             "tail" => (d.tail, d.unreadable) = (value != "zero", d.unreadable || value == "unreadable"),
-            "middle" => d.middle = value != "zero",
+            // The system's installation has created this device, with consent for its disks. Their old bytes are still in its middle.
+            "middle" => d.middle = value != "zero" && d.path != VM_DEVICE,
             "serial" if is_unique_serial(value.trim()) => d.serials.push(value.trim().to_owned()),
             "link" => links.extend(value.split_once(' ').map(|(n, to)| (n.to_owned(), to.to_owned()))),
             "made" => d.made = Some(value.trim().to_owned()),

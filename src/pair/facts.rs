@@ -37,6 +37,7 @@ use anyhow::{Result, bail};
 use self::release::release_title;
 use crate::answers::{Connection, Create};
 use crate::features;
+use crate::node::live::MARKER as LIVE_MARKER;
 use crate::node::{Cmd, Output};
 use crate::pair::device::split;
 use crate::pair::guest_check;
@@ -69,6 +70,7 @@ const FILES: &[&str] = &[
     cpu::RECORD,
     guest_check::TABLE,
     WEB_UNIT,
+    LIVE_MARKER,
     WATCHDOG_TEST,
 ];
 
@@ -91,6 +93,8 @@ pub struct Facts {
     pub identity: identity::Identity,
     /// `xen` if the node runs under Xen; otherwise empty.
     pub hypervisor: String,
+    /// The machine runs hapair's live system, from a USB stick or a virtual CD.
+    pub is_live: bool,
     /// The node is Xen's privileged domain.
     pub dom0: bool,
     /// The virtualization that the node itself runs in: `none` on bare metal, `kvm`, `qemu`, `uml`, `xen`...
@@ -135,7 +139,8 @@ impl Facts {
             (_, "" | "none") => "on metal".to_owned(),
             (_, virtualization) => format!("in {virtualization}"),
         };
-        format!("{}, Linux {} {under}, {} MiB", self.release, self.kernel.release, self.memory_mib)
+        let live = if self.is_live { " from hapair's image" } else { "" };
+        format!("{}{live}, Linux {} {under}, {} MiB", self.release, self.kernel.release, self.memory_mib)
     }
 
     /// Whether libvirt would mistake the two machines for the same host, and refuse every migration.
@@ -333,6 +338,7 @@ pub fn evaluate_at_depth(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         disks: blocks.disks,
         volumes: blocks.volumes,
         features: features::sections().filter(|it| !file(it.marker).is_empty()).map(|it| it.key).collect(),
+        is_live: !file(LIVE_MARKER).is_empty(),
         has_web: !file(WEB_UNIT).is_empty(),
         has_checks: !file(guest_check::TABLE).is_empty(),
         has_watchdog: !file(WATCHDOG_TEST).is_empty(),

@@ -64,6 +64,13 @@ pub struct Step {
     pub actions: Vec<Entry>,
 }
 
+impl Step {
+    /// Whether the step installs the operating system, and therefore runs on hapair's live system.
+    pub fn installs_system(&self) -> bool {
+        self.when.contains_key("system")
+    }
+}
+
 /// All steps, in order.
 #[derive(Debug, Clone)]
 pub struct Catalog {
@@ -156,6 +163,9 @@ mod tests {
         assert_eq!(
             ids,
             [
+                "system-disks",
+                "system-files",
+                "system-start",
                 "prepare",
                 "addresses",
                 "hosts",

@@ -7,6 +7,7 @@ mod guest;
 pub(crate) mod media;
 mod quorum;
 mod supervision;
+mod system;
 pub(crate) mod vm;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,6 +56,8 @@ pub struct StableFacts {
     pub drbd_minors: BTreeMap<String, u32>,
     /// The node that has never been in the cluster, while its peer already has resources.
     pub new_node: Option<At>,
+    /// A node runs hapair's live system, so only the steps that install the operating system can run.
+    pub is_live: bool,
     /// Whether the first node was installed alone and the second has not finished joining.
     pub is_joining: bool,
     /// UUID and machine type of the VMs that already have them, by name.
@@ -103,6 +106,7 @@ impl VariableSource<'_> {
             "nodes": nodes,
             "new_node": self.rejoining().unwrap_or_default(),
             "single": answers.is_single(),
+            "system": system::variables(answers, at),
             "storage": self.storage(),
             "drbd": {
                 "device": format!("/dev/drbd{}", crate::pair::drbd::MINOR),
@@ -265,6 +269,7 @@ impl VariableSource<'_> {
                 ("initial_sync", choice_name(answers.storage.initial_sync)),
                 ("ssh_port", if self.found.ssh_ports == [None; 2] { "usual" } else { "other" }.to_owned()),
                 ("networks", presence(!answers.networks.is_empty() || !answers.bonds.is_empty(), false)),
+                ("system", presence(answers.system.is_some(), false)),
                 ("fix", presence(!answers.fix.is_empty(), false)),
                 ("interfaces", presence(answers.nodes.iter().any(|node| !node.interfaces.is_empty()), false)),
                 ("volume_group", presence(answers.nodes.iter().any(|node| node.volume_group.is_some()), false)),

@@ -59,19 +59,32 @@ const MAX_CONTINUATIONS: u32 = 3;
 /// Environment variable that says how often the run has continued already.
 const COUNT: &str = "HAPAIR_CONTINUED";
 
+/// Environment variable with the console, such as `tty1`, at which the user of the live system watches the install.
+const CONSOLE: &str = "HAPAIR_CONSOLE";
+
+/// Runs a command on the console `$1`, in place of the login prompt.
+const ON_CONSOLE: &str = r#"tty=$1; shift; case $tty in tty[0-9]*) getty=getty@$tty ;; *) getty=serial-getty@$tty ;; esac; systemctl stop "$getty"; setsid -wc "$@" <>"/dev/$tty" >&0 2>&0; systemctl --no-block start "$getty""#;
+
 /// The text of a unit that runs the current command again. The last permitted continuation omits
 /// `--continue-after-reboot`, so that a machine that does not come back as expected is not rebooted forever.
 ///
 /// # Errors
 /// When the program's path, the working directory or an argument can't be represented in a unit file.
 pub fn unit() -> Result<String> {
-    let program = installed(std::env::current_exe().context("the path of this program")?);
-    let folder = std::env::current_dir().context("the working directory of this program")?;
     let times = 1 + std::env::var(COUNT).ok().and_then(|count| count.parse().ok()).unwrap_or(0);
     let last = times >= MAX_CONTINUATIONS;
-    let words: Vec<OsString> =
-        std::env::args_os().skip(1).filter(|word| !last || word != "--continue-after-reboot").collect();
-    let kept = ["HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME", "HAPAIR_LAB", "HAPAIR_ANSWERS"];
+    unit_for(std::env::args_os().skip(1).filter(|word| !last || word != "--continue-after-reboot").collect(), times)
+}
+
+/// Like [`unit`], for any arguments of hapair. `times` is the number of the continuation.
+pub fn unit_for(mut words: Vec<OsString>, times: u32) -> Result<String> {
+    let mut program = installed(std::env::current_exe().context("the path of this program")?);
+    let folder = std::env::current_dir().context("the working directory of this program")?;
+    if let Some(console) = std::env::var_os(CONSOLE) {
+        let hapair = std::mem::replace(&mut program, "/bin/sh".into());
+        words.splice(..0, ["-c".into(), ON_CONSOLE.into(), "sh".into(), console, hapair.into()]);
+    }
+    let kept = ["HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME", "HAPAIR_LAB", "HAPAIR_ANSWERS", CONSOLE, "TERM", "LANG"];
     let mut environment: Vec<_> = kept.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?))).collect();
     environment.push((COUNT, times.to_string().into()));
     let user = rustix::process::geteuid();
@@ -114,7 +127,7 @@ fn text(
          [Unit]\n\
          Description=hapair goes on after the reboot\n\
          Wants=network-online.target\n\
-         After=network-online.target ssh.service\n\
+         After=network-online.target ssh.service getty.target\n\
          \n\
          [Service]\n\
          Type=exec\n\

@@ -7,6 +7,7 @@ mod commit;
 mod connect;
 mod design;
 mod fetch;
+mod live;
 mod open;
 mod uploads;
 
@@ -357,6 +358,7 @@ impl Setup {
             } else {
                 String::new()
             },
+            is_live: facts.iter().any(|facts| facts.is_live),
             is_joining: false,
             vm_ids: self.answers.vms.iter().filter_map(|vm| Some((vm.name.clone(), id_of(&vm.name)?))).collect(),
             has_same_uuid: !self.answers.is_single() && facts[0].has_host_uuid_of(&facts[1]),

@@ -42,6 +42,19 @@ packages:
   uefi_xen: ovmf qemu-system-xen
   tools: busybox-static|busybox cpio      # the demo guest is built from these; the two busybox packages conflict
 
+# For `hapair image`. The image also has the other packages of this file and of the steps, as files in apt's cache.
+image:
+  suite: bookworm
+  server: >-
+    apt-utils bash-completion ca-certificates cron curl dbus dhcpcd-base dosfstools e2fsprogs efibootmgr fdisk ifupdown iproute2
+    iputils-arping iputils-ping kmod less logrotate mdadm nano netbase nftables openssh-server openssl pciutils procps psmisc
+    smartmontools squashfs-tools systemd systemd-sysv systemd-timesyncd libpam-systemd tzdata udev
+  boot: linux-image-amd64 initramfs-tools zstd grub-efi-amd64 grub-efi-amd64-signed grub-pc-bin shim-signed
+  firmware: amd64-microcode intel-microcode firmware-bnx2 firmware-bnx2x firmware-misc-nonfree firmware-qlogic firmware-realtek
+  # The keys under `packages` that the recommended pair needs. These packages are installed in the image.
+  installed: bridge cloud_init hypervisor_kvm drbd lvm cluster fencing_ipmi images tools
+  cached: grub-pc nut-client nut-server nut-snmp
+
 # Programs that fence agents call, each with its package: fence-agents recommends some of them and omits the rest.
 programs:
   ipmitool: ipmitool

@@ -12,6 +12,9 @@ upgrade:
   old_suite: bookworm
   suite: trixie
 
+image:
+  suite: trixie
+
 qemu:
   machine_version: "10.0"
 

@@ -12,8 +12,9 @@ use std::time::{Duration, Instant};
 
 use hapair::answers::Connection;
 use hapair::answers::load::Secrets as Values;
+use hapair::cache;
 use hapair::lab::machines::{Lab as _, Machine, MachineSpec};
-use hapair::lab::{cache, mapping, uml, until_up};
+use hapair::lab::{mapping, uml, until_up};
 use hapair::node::{At, Cmd, Pair};
 use hapair::plan::secrets::Secrets;
 use hapair::run::cancel::Cancel;

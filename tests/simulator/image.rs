@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use hapair::lab::{cache, rootfs};
+use hapair::cache;
+use hapair::lab::rootfs;
 
 use crate::machine::shell;
 use crate::{daemon, programs};

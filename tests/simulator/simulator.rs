@@ -33,7 +33,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use anyhow::{Context, Result, bail, ensure};
-use hapair::lab::cache;
+use hapair::cache;
 use sha2::{Digest as _, Sha256};
 
 use machine::shell;

@@ -4,7 +4,7 @@ use super::read::Reader;
 use super::{form, release, value};
 use crate::answers::tree::Node;
 use crate::answers::{
-    Answers, FencingMethod, HypervisorKind, bonds, devices, disk_policy, edit, ids, nodes, provisioning,
+    Answers, FencingMethod, HypervisorKind, bonds, devices, disk_policy, edit, ids, nodes, provisioning, system,
 };
 use crate::features::witness::answers as witness;
 
@@ -49,6 +49,7 @@ impl Reader<'_> {
         let storage = self.section(&file, "storage");
         let device = self.read(&storage, "device", value::device);
         let nodes = self.nodes(&file, storage.broken || storage.has("device"), device.as_ref());
+        let system = self.system(&file, nodes.as_ref());
         let storage = self.storage(&storage);
 
         let hypervisor = self.hypervisor(&file);
@@ -89,6 +90,7 @@ impl Reader<'_> {
             cluster: cluster?,
             platform: platform?,
             nodes: nodes?,
+            system,
             storage: storage?,
             hypervisor: hypervisor?,
             packages: packages?,
@@ -109,7 +111,9 @@ impl Reader<'_> {
         for (path, message) in of_vms.into_iter().flat_map(|conflicts| conflicts(&answers)) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);
         }
-        for (path, message) in nodes::conflicts(&answers).into_iter().chain(bonds::conflicts(&answers)) {
+        for (path, message) in
+            [nodes::conflicts, system::conflicts, bonds::conflicts].into_iter().flat_map(|it| it(&answers))
+        {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("nodes"), |value| value.at), path, message);
         }
         for (path, message) in witness::conflicts(&answers, file.has("witness")) {

@@ -69,6 +69,9 @@ forms! {
     HOST: "an IPv4 address or a host name", Pattern("^[A-Za-z0-9.-]+$"), net::host;
     DEVICE: "the path of a device", Pattern("^/dev/.+$"), value::device;
     VOLUME_GROUP: "a volume group", Pattern("^[A-Za-z0-9_+][A-Za-z0-9._+-]{0,99}$"), value::volume_group;
+    SERIAL: "a disk's serial number", Any, value::serial;
+    SYSTEM_SIZE: "a size", Pattern(SIZE), size::system;
+    TIME_ZONE: "a time zone", Any, value::time_zone;
     ERASE: "a serial number or a by-id name", Any, value::erase;
     CREATE: "`no`, `rest` or a size", Pattern("^([Nn][Oo]|[Ff][Aa][Ll][Ss][Ee]|[Rr][Ee][Ss][Tt]|[0-9]+([.][0-9]{1,2})? ?[KMGTkmgt]([Ii]?[Bb]|[Ii])?)$"),
         size::create;

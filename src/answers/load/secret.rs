@@ -19,7 +19,7 @@ const LIMIT: u64 = 64 * 1024;
 pub(in crate::answers) const ENV: &str = "env:";
 
 /// Whether a text refers to a secret instead of being one.
-pub(super) fn is_reference(text: &str) -> bool {
+pub(in crate::answers) fn is_reference(text: &str) -> bool {
     text.starts_with(ENV) || text.starts_with("file:")
 }
 

@@ -69,6 +69,13 @@ fn whole_mib(text: &str, least: u64) -> Result<u64, String> {
     Ok(bytes / MIB)
 }
 
+/// The smallest root file system, in MiB.
+pub(crate) const SMALLEST_SYSTEM_MIB: u64 = 8 << 10;
+
+pub(crate) fn system(text: &str) -> Result<u64, String> {
+    whole_mib(text, SMALLEST_SYSTEM_MIB)
+}
+
 pub(crate) fn dom0_memory(text: &str) -> Result<u64, String> {
     whole_mib(text, 512)
 }

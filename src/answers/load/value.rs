@@ -135,6 +135,21 @@ pub(crate) fn erase(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
+/// A serial number as udev reports it, which has none of the shell's special characters.
+pub(crate) fn serial(text: &str) -> Result<String, String> {
+    if !text.starts_with(|first: char| first.is_ascii_alphanumeric()) || !is_alphanumeric_or(text, "#+-.:=@_") {
+        return Err(format!("{} is not a serial number; `lsblk -d -o NAME,SIZE,MODEL,SERIAL` lists them", quote(text)));
+    }
+    Ok(text.to_owned())
+}
+
+pub(crate) fn time_zone(text: &str) -> Result<String, String> {
+    if !text.starts_with(|first: char| first.is_ascii_uppercase()) || !is_alphanumeric_or(text, "/_+-") {
+        return Err(format!("{} is not a time zone; write one like Europe/Berlin or Etc/UTC", quote(text)));
+    }
+    Ok(text.to_owned())
+}
+
 pub(crate) fn resource(text: &str) -> Result<String, String> {
     let right = (1..=32).contains(&text.len())
         && text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-".contains(c))

@@ -41,6 +41,11 @@ const fn mandatory_check(name: &'static str, what: &'static str, why: &'static s
 
 /// All checks, in the order in which they run.
 pub static CHECKS: &[Check] = &[
+    mandatory_check(
+        "system-disks",
+        "On a server that runs from hapair's image: whether its system disks, network interfaces and time zone exist and are usable.",
+        "The installed system would not start, or could not be reached.",
+    ),
     check(
         "layout",
         Error,

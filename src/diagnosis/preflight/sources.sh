@@ -59,6 +59,13 @@ $found
 candidate $name "*) ;; *) all= ;; esac
 	done
 	if [ -n "$all" ]; then
+		# A node that was installed from hapair's image has the packages in apt's cache, and needs no source.
+		# The words are package names.
+		# shellcheck disable=SC2086
+		if uris=$(apt-get -qq --no-install-recommends --print-uris install $missing 2>/dev/null) && [ -z "$uris" ]; then
+			printf 'lists old\n%s\n' "$found"
+			exit 0
+		fi
 		# Fetch only the signed Release files: this shows that the sources answer and are authentic.
 		update -o Acquire::IndexTargets::deb::Packages::DefaultEnabled=false \
 			-o Acquire::IndexTargets::deb-src::Sources::DefaultEnabled=false

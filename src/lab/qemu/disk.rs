@@ -9,8 +9,9 @@ use anyhow::{Context, Result, bail};
 
 use super::super::machines::MachineSpec;
 use super::super::rootfs::{self, Hook};
-use super::super::{cache, command, repository};
+use super::super::{command, repository};
 use super::emulator::find_program;
+use crate::cache;
 
 /// The packages that a machine needs to boot from its disk, in addition to [`rootfs::SERVER`].
 const MACHINE: &[&str] = &["grub-pc", "initramfs-tools", "linux-image-amd64", "zstd"];

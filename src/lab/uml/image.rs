@@ -12,8 +12,9 @@ use super::kernel::Kernel;
 use super::keys::{Keys, public_key};
 use super::network::{Bridge, Network};
 use crate::answers::lab::MARKER;
+use crate::cache;
 use crate::lab::machines::{Machine, MachineSpec};
-use crate::lab::{cache, command, recorder, repository, rootfs};
+use crate::lab::{command, recorder, repository, rootfs};
 use crate::random;
 
 /// Size of a machine's root disk; a sparse file, so it takes only what is written.

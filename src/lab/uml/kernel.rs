@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 
-use crate::lab::{cache, command, repository};
+use crate::cache;
+use crate::lab::{command, repository};
 
 /// Change this when the way the kernel is unpacked changes, so that older cache entries are no longer used.
 const EDITION: &str = "1";

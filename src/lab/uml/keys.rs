@@ -7,8 +7,9 @@ use anyhow::{Context, Result};
 use sha2::{Digest as _, Sha256};
 
 use super::network::{Bridge, Network};
+use crate::cache;
+use crate::lab::command;
 use crate::lab::machines::Machine;
-use crate::lab::{cache, command};
 
 const FILES: [&str; 6] = ["login", "login.pub", "host-1", "host-1.pub", "host-2", "host-2.pub"];
 

@@ -1,5 +1,5 @@
-# One GET over HTTPS: HOST PORT PATH verify|unchecked|FINGERPRINT, and perhaps USER:PASSWORD on standard input. Prints the status and the
-# body, or why not.
+# One request over HTTPS: HOST PORT PATH verify|unchecked|FINGERPRINT [METHOD JSON], and perhaps USER:PASSWORD on standard input. Prints the
+# status and the body, or why not.
 # With `identity` as one more argument, it prints what identity.rs asks for.
 import base64
 import hashlib
@@ -17,21 +17,26 @@ def refuse_certificate(certificate: bytes) -> str:
     return "certificate\n" + json.dumps({"fingerprint": hashlib.sha256(certificate).hexdigest()})
 
 
-def get(host: str, port: str, path: str, trust: str) -> str:
+def request(host: str, port: str, path: str, trust: str, method: str = "GET", body: str | None = None) -> str:
     context = ssl.create_default_context()
     if trust != "verify":
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
     headers = {"Authorization": "Basic " + base64.b64encode(login).decode()} if login else {}
+    if body:
+        headers["Content-Type"] = "application/json"
+    # Some BMCs refuse a change without a precondition.
+    if method == "PATCH":
+        headers["If-Match"] = "*"
     try:
         # Some BMCs redirect to the path with a trailing slash. The password follows only within the same origin.
         for _ in range(4):
-            connection = http.client.HTTPSConnection(host, int(port), timeout=15, context=context)
+            connection = http.client.HTTPSConnection(host, int(port), timeout=120 if body else 15, context=context)
             connection.connect()
             certificate = connection.sock.getpeercert(binary_form=True)
             if trust not in ("verify", "unchecked", hashlib.sha256(certificate).hexdigest()):
                 return refuse_certificate(certificate)
-            connection.request("GET", path, headers={"Accept": "application/json", **headers})
+            connection.request(method, path, body, headers={"Accept": "application/json", **headers})
             response = connection.getresponse()
             target = urllib.parse.urlsplit(urllib.parse.urljoin(path, response.getheader("Location", "")))
             origin = (target.scheme or "https", target.hostname, target.port or 443)
@@ -44,14 +49,14 @@ def get(host: str, port: str, path: str, trust: str) -> str:
         return f"{response.status}\n{response.read(1 << 16).decode('ascii', 'ignore')}"
     except ssl.SSLCertVerificationError:
         # No certificate has this fingerprint, so the real one is reported and nothing is sent.
-        return get(host, port, path, "none")
+        return request(host, port, path, "none")
     except (OSError, ValueError, http.client.HTTPException):
         return "silent"
 
 
 def print_identity(host: str, port: str, path: str, trust: str) -> None:
     def load(place: str) -> Any:
-        status, _, body = get(host, port, place, trust).partition("\n")
+        status, _, body = request(host, port, place, trust).partition("\n")
         return json.loads(body) if status == "200" else {}
 
     system = load(path)
@@ -69,4 +74,4 @@ def print_identity(host: str, port: str, path: str, trust: str) -> None:
 if sys.argv[5:] == ["identity"]:
     print_identity(*sys.argv[1:5])
 else:
-    print(get(*sys.argv[1:]))
+    print(request(*sys.argv[1:]))

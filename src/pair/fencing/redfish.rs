@@ -40,7 +40,8 @@ fn get(address: &str, port: &str, path: &str, trust: &str) -> Cmd {
         .timeout(Duration::from_secs(60))
 }
 
-fn reply(output: &Output) -> (String, Value) {
+/// The HTTP status, or the reason why there is none, and the body.
+pub fn reply(output: &Output) -> (String, Value) {
     let text = output.text();
     let (status, body) = text.split_once('\n').unwrap_or((&text, ""));
     (status.to_owned(), serde_json::from_str(body).unwrap_or_default())
@@ -84,7 +85,8 @@ impl<'a> Bmc<'a> {
             .map(|(_, value)| value.reveal())
     }
 
-    fn address(self) -> &'a str {
+    /// The BMC's host, perhaps with a port.
+    pub fn address(self) -> &'a str {
         self.value(&["ip", "ipaddr"]).unwrap_or_default()
     }
 
@@ -99,13 +101,32 @@ impl<'a> Bmc<'a> {
 
     /// Like [`Self::read`], but returns the command and its input, the credentials, separately.
     pub(super) fn request(self) -> Option<(Cmd, String)> {
+        self.request_for(&self.systems())
+    }
+
+    /// The path of the server, or of the list of the BMC's servers.
+    pub fn systems(self) -> String {
+        let all = || format!("{}/Systems", self.value(&["redfish_uri"]).unwrap_or(SERVICE).trim_end_matches('/'));
+        self.value(&["systems_uri"]).map_or_else(all, str::to_owned)
+    }
+
+    /// A request for any resource. `change` is a method and a body; without them, the resource is read.
+    pub fn call(self, path: &str, change: Option<(&str, Value)>) -> Option<Cmd> {
+        let (read, login) = self.request_for(path)?;
+        let cmd = match change {
+            Some((method, body)) => Cmd::write(read.argv.into_iter().chain([method.to_owned(), body.to_string()])),
+            None => read,
+        };
+        Some(cmd.stdin(login).secret(true))
+    }
+
+    fn request_for(self, path: &str) -> Option<(Cmd, String)> {
         let password = self.value(&["password", "passwd"])?;
         let port = self.value(&["ipport"]).unwrap_or("443");
-        let all = format!("{}/Systems", self.value(&["redfish_uri"]).unwrap_or(SERVICE).trim_end_matches('/'));
         let is_unchecked =
             self.value(&["ssl_insecure"]).is_some_and(|it| ["1", "yes", "on", "true"].contains(&&*it.to_lowercase()));
         let trust = self.fingerprint().unwrap_or_else(|| if is_unchecked { "unchecked" } else { "verify" }.to_owned());
-        let read = get(self.address(), port, self.value(&["systems_uri"]).unwrap_or(&all), &trust);
+        let read = get(self.address(), port, path, &trust);
         Some((read, format!("{}:{password}", self.user())))
     }
 

@@ -43,6 +43,12 @@ macro_rules! kinds {
 }
 
 kinds! {
+    /// The partitions, RAID and file systems of the system disks.
+    "system-disks" => system_disks::SystemDisks on Node;
+    /// A script that the live system runs on the new system.
+    "system-script" => system_script::SystemScript on Node;
+    /// The reboot from the live system into the installed one.
+    "system-start" => system_start::SystemStart on Node;
     /// Installed packages.
     "packages" => packages::Packages on Node;
     /// A whole file.

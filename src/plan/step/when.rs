@@ -59,6 +59,7 @@ const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("cd", &["true", "false"]),
     ("media", &["true", "false"]),
     ("tpm", &["true", "false"]),
+    ("system", &["none", "set"]),
     ("fix", &["none", "set"]),
     ("fix_sources", &["none", "set"]),
     ("fix_clock", &["none", "set"]),

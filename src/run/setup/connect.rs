@@ -115,6 +115,7 @@ impl Setup {
     }
 
     fn open_node(&self, node: &NodeAnswers) -> Attempt {
+        self.recognize_by_disks(node)?;
         let connect = |reach: &Connection| -> Connect {
             let (target, host_key) = (self.target_of(reach), node.host_key.clone());
             Box::new(move || open(target.clone(), host_key.as_deref()))

@@ -4,18 +4,17 @@
 //! NAS has recreated it.
 
 use std::fs::File;
-use std::io::{Read, Seek as _};
+use std::io::Seek as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
-use crate::command::print_message;
-use crate::exit::WrongUsage;
-use crate::node::Output;
-use crate::node::process::{Process, run};
-use crate::run::failure::{failed, refused};
+use crate::command::{bootstrap, print_message};
+use crate::node::host_key::fingerprint;
+use crate::node::process::Process;
+use crate::run::failure::failed;
 use crate::run::setup::GlobalOptions;
 
 /// The path of the container's first process. The step `witness` recognises the container by this path.
@@ -43,17 +42,9 @@ pub struct Image {
 /// # Errors
 /// Exit code 2 for an unusable key or output file, 4 if mmdebstrap is not installed, 1 if the build fails.
 pub fn build(image: &Image, global_options: &GlobalOptions, is_dry_run: bool) -> Result<()> {
-    let (out, key) = (image.out.display(), public_key(image, global_options)?);
-    if image.out.exists() {
-        return Err(WrongUsage(format!("{out} exists; remove it, or name another file with --out")).into());
-    }
-    let folder = crate::run::atomic::folder(&image.out);
-    let mut archive = tempfile::NamedTempFile::new_in(folder)
-        .map_err(|error| WrongUsage(format!("{out} can't be written ({error}); name another file with --out")))?;
-    if run(&["mmdebstrap", "--version"]).is_err() {
-        let what = "the image is built with mmdebstrap, which is not installed here".to_owned();
-        return Err(refused(None, what, "apt install mmdebstrap").into());
-    }
+    let (out, key) = (image.out.display(), bootstrap::public_key(image.key.as_deref(), global_options)?);
+    let (folder, mut archive) = (crate::run::atomic::folder(&image.out), bootstrap::new_output(&image.out)?);
+    bootstrap::require(&[("mmdebstrap", "mmdebstrap")])?;
     if is_dry_run {
         print_message(&format!("This would build {out} from Debian's packages."));
         return Ok(());
@@ -74,29 +65,6 @@ pub fn build(image: &Image, global_options: &GlobalOptions, is_dry_run: bool) ->
     Ok(())
 }
 
-fn public_key(image: &Image, global_options: &GlobalOptions) -> Result<String, WrongUsage> {
-    let of_identity =
-        global_options.identity.as_ref().map(|private| PathBuf::from(format!("{}.pub", private.display())));
-    let usual = || std::env::home_dir().unwrap_or_default().join(".ssh/id_ed25519.pub");
-    let path = image.key.clone().or(of_identity).unwrap_or_else(usual);
-    let wrong = |why: String| WrongUsage(format!("{}: {why}; name your public SSH key with --key", path.display()));
-    let mut text = String::new();
-    File::open(&path)
-        .and_then(|file| file.take(1 << 16).read_to_string(&mut text))
-        .map_err(|it| wrong(it.to_string()))?;
-    // ssh-keygen would also accept a private key.
-    let is_key = fingerprint(&text).ok();
-    if is_key && !text.contains("PRIVATE KEY") {
-        Ok(text)
-    } else {
-        Err(wrong("this is not a public SSH key".to_owned()))
-    }
-}
-
-fn fingerprint(key: &str) -> Output {
-    Process::new(["ssh-keygen", "-l", "-f", "-"]).output_with(key.as_bytes())
-}
-
 fn build_tree(layer: &Path, architecture: &str, key: &str) -> Result<()> {
     let finish = format!(
         r#"--customize-hook=cd "$1" && install -d -m 700 root/.ssh && printf %s "$KEY" >root/.ssh/authorized_keys &&
@@ -105,9 +73,7 @@ fn build_tree(layer: &Path, architecture: &str, key: &str) -> Result<()> {
     let mut words = vec!["mmdebstrap".to_owned(), "--quiet".to_owned(), "--variant=apt".to_owned(), finish];
     words.extend([format!("--architectures={architecture}"), "--include=corosync-qnetd,openssh-server".to_owned()]);
     words.push("--dpkgopt=path-exclude=/usr/share/locale/*".to_owned());
-    // Pass on this computer's apt download settings, such as its proxy.
-    let settings = run(&["apt-config", "dump", "Acquire::http", "Acquire::https"]).unwrap_or_default();
-    words.extend(settings.lines().map(|line| format!("--aptopt={}", line.trim_end_matches(';'))));
+    words.extend(bootstrap::download_options());
     words.extend([RELEASE.to_owned(), layer.display().to_string()]);
     let output = Process::new(words).env([("KEY", key), ("START", include_str!("start.sh"))]).output();
     let why = format!("mmdebstrap could not build the image: {}", output.errors().trim());
@@ -121,8 +87,7 @@ fn host_key(layer: &Path) -> Result<String> {
     let is_key =
         |entry: &tar::Entry<'_, File>| entry.path().is_ok_and(|it| it.ends_with("ssh/ssh_host_ed25519_key.pub"));
     let mut entry = tree.entries()?.flatten().find(is_key).context("the image has no host key")?;
-    let said = fingerprint(&std::io::read_to_string(&mut entry)?).text();
-    Ok(said.split(' ').nth(1).context("ssh-keygen has printed no fingerprint")?.to_owned())
+    fingerprint(&std::io::read_to_string(&mut entry)?).context("the image's host key is damaged")
 }
 
 fn pack(layer: &mut File, architecture: &str, out: &mut File) -> Result<()> {

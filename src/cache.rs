@@ -5,8 +5,18 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use rustix::fs::{FlockOperation, flock};
+use sha2::{Digest as _, Sha256};
 
-use super::command;
+/// The user's cache folder for hapair, which is created if necessary.
+pub fn folder() -> Result<PathBuf> {
+    let base = match std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|dir| dir.is_absolute()) {
+        Some(dir) => dir,
+        None => PathBuf::from(std::env::var_os("HOME").context("no place for images: HOME is not set")?).join(".cache"),
+    };
+    let folder = base.join("hapair");
+    fs::create_dir_all(&folder).with_context(|| format!("creating {}", folder.display()))?;
+    Ok(folder)
+}
 
 /// Returns the cache entry for these inputs, and builds it first if it does not exist.
 ///
@@ -22,7 +32,7 @@ pub fn entry(
     build: impl FnOnce(&Path) -> Result<()>,
 ) -> Result<PathBuf> {
     fs::create_dir_all(cache).with_context(|| format!("create the cache folder {}", cache.display()))?;
-    let path = cache.join(format!("{kind}-{}{suffix}", hash(parts)?));
+    let path = cache.join(format!("{kind}-{}{suffix}", hash(parts)));
     // Entries appear only when they are complete, so an existing one needs no lock, even while another run builds its own.
     if path.exists() {
         return Ok(path);
@@ -75,8 +85,10 @@ pub fn run_folder(cache: &Path) -> Result<(PathBuf, File)> {
         }
     }
     let folder = tempfile::Builder::new().prefix(RUN).tempdir_in(cache).context("create a folder for this run")?;
-    let lock = File::create(folder.path().join(LOCK)).context("create a lock for this run")?;
+    // The file gets its name only when it is locked. Otherwise another run could take this run for dead.
+    let lock = tempfile::NamedTempFile::new_in(folder.path()).context("create a lock for this run")?;
     flock(&lock, FlockOperation::NonBlockingLockExclusive).context("lock this run's folder")?;
+    let lock = lock.persist(folder.path().join(LOCK)).context("name the lock of this run")?;
     Ok((folder.keep(), lock))
 }
 
@@ -85,15 +97,10 @@ const RUN: &str = "run-";
 const LOCK: &str = "lock";
 
 /// A hash of these parts that is the same in every run and on every machine: std's hashers don't promise that.
-fn hash(parts: &[&str]) -> Result<String> {
-    let mut input = Vec::new();
-    for part in parts {
-        // Include the lengths, so that ["ab", "c"] and ["a", "bc"] differ.
-        input.extend_from_slice(format!("{}:", part.len()).as_bytes());
-        input.extend_from_slice(part.as_bytes());
-    }
-    let sum = command::run_with_input::<&str>("name a cache entry", "sha256sum", &[], &input)?;
-    Ok(sum.chars().take(16).collect())
+fn hash(parts: &[&str]) -> String {
+    // Include the lengths, so that ["ab", "c"] and ["a", "bc"] differ.
+    let input: String = parts.iter().map(|part| format!("{}:{part}", part.len())).collect();
+    format!("{:.16x}", Sha256::digest(input))
 }
 
 #[cfg(test)]
@@ -130,6 +137,6 @@ mod tests {
 
     #[test]
     fn the_boundaries_between_parts_count() {
-        assert_ne!(hash(&["ab", "c"]).unwrap(), hash(&["a", "bc"]).unwrap());
+        assert_ne!(hash(&["ab", "c"]), hash(&["a", "bc"]));
     }
 }

@@ -1,7 +1,6 @@
-//! A web server for one folder, the machines' package source. The server listens only on 127.0.0.1, where QEMU forwards the
-//! machines' connections to it (`relay.pl`).
+//! A web server for the files of one folder: the package source of a rehearsal, or an image that BMCs read.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::Path;
 
 use anyhow::{Context, Result};
@@ -14,34 +13,31 @@ use tower_http::services::ServeDir;
 
 /// The server; it ends when this value is dropped.
 #[derive(Debug)]
-pub(super) struct Server {
+pub(crate) struct FileServer {
     address: SocketAddr,
     _runtime: Runtime,
 }
 
-impl Server {
-    /// Serves the files below `folder` on a free port.
-    pub(super) fn start(folder: &Path) -> Result<Server> {
+impl FileServer {
+    /// Serves the files below `folder` at `address`. Port 0 stands for any free port.
+    pub(crate) fn start(folder: &Path, address: SocketAddr) -> Result<Self> {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-        let listener = runtime
-            .block_on(TcpListener::bind((Ipv4Addr::LOCALHOST, 0)))
-            .context("listen on a free port of 127.0.0.1 for the package repository")?;
+        let listener = runtime.block_on(TcpListener::bind(address)).with_context(|| format!("listen on {address}"))?;
         let address = listener.local_addr()?;
         let files = TowerToHyperService::new(ServeDir::new(folder));
         runtime.spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
-                // The relay closes its half of a connection as soon as the machine has sent its last request.
+                // A rehearsal's relay closes its half of a connection as soon as the machine has sent its last request.
                 tokio::spawn(
                     http1::Builder::new().half_close(true).serve_connection(TokioIo::new(stream), files.clone()),
                 );
             }
         });
-        Ok(Server { address, _runtime: runtime })
+        Ok(Self { address, _runtime: runtime })
     }
 
-    /// The port on 127.0.0.1.
-    pub(super) fn port(&self) -> u16 {
-        self.address.port()
+    pub(crate) fn address(&self) -> SocketAddr {
+        self.address
     }
 }
 
@@ -59,14 +55,14 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let packages = vec![b'x'; 1 << 20];
         std::fs::write(folder.path().join("Packages"), &packages).unwrap();
-        let server = Server::start(folder.path()).unwrap();
-        let words = ["-e", include_str!("relay.pl"), &server.port().to_string()].map(str::to_owned);
+        let server = FileServer::start(folder.path(), ([127, 0, 0, 1], 0).into()).unwrap();
+        let words = ["-e", include_str!("lab/qemu/relay.pl"), &server.address.port().to_string()].map(str::to_owned);
         let request = "GET /none HTTP/1.1\r\n\r\nGET /Packages HTTP/1.1\r\nConnection: close\r\n\r\n";
         let output = duct::cmd("perl", words).stdin_bytes(request).stdout_capture().unchecked().run().unwrap().stdout;
         assert!(output.starts_with(b"HTTP/1.1 404") && output.ends_with(&packages), "{} bytes", output.len());
     }
 
-    fn ask(server: &Server, text: &str) -> String {
+    fn ask(server: &FileServer, text: &str) -> String {
         let mut stream = TcpStream::connect(server.address).unwrap();
         stream.write_all(text.as_bytes()).unwrap();
         let mut out = String::new();
@@ -78,7 +74,7 @@ mod tests {
     fn serves_files_and_nothing_outside() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("a_1%3a2.deb"), "package").unwrap();
-        let server = Server::start(folder.path()).unwrap();
+        let server = FileServer::start(folder.path(), ([127, 0, 0, 1], 0).into()).unwrap();
         let both = ask(
             &server,
             "HEAD /./a_1%253a2.deb HTTP/1.1\r\n\r\nGET /a_1%253a2.deb HTTP/1.1\r\nConnection: close\r\n\r\n",

@@ -1,0 +1,10 @@
+# shellcheck shell=sh
+# Writes an image that boots as a CD and as a disk, with BIOS and with UEFI.
+# $1 the folder with Debian  $2 the folder with the live system's own files  $3 the label  $4 the image
+chmod -R u=rwX,go=rX "$2"
+chmod 755 "$2/live/root/usr/local/bin/hapair"
+[ ! -e "$2/live/root/root" ] || chmod -R go= "$2/live/root/root"
+xorriso -report_about WARNING -as mkisofs -o "$4" -V "$3" -R -uid 0 -gid 0 \
+    --grub2-mbr "$1/boot/grub/i386-pc/boot_hybrid.img" --protective-msdos-label \
+    -b boot/grub/i386-pc/eltorito.img -no-emul-boot -boot-load-size 4 -boot-info-table --grub2-boot-info \
+    --efi-boot boot/efi.img -efi-boot-part --efi-boot-image "$1" "$2"

@@ -1,0 +1,25 @@
+id: system-disks
+title: Partition and format the system disks
+section: Disc partition
+why: |
+  Each system disk gets a boot partition and a root partition. On a node without a separate `device`, a third partition
+  takes the rest and stores the VMs. With two disks, each pair of partitions becomes a RAID 1, so that either disk can
+  boot the node alone. The step runs only on a server that was booted from hapair's image.
+tutorial: |
+  "partition the disc in three partitions": root, swap and the partition for DRBD. hapair creates no swap, because a node
+  that swaps misses the cluster's deadlines. The partition for DRBD is the third one here too.
+warnings:
+  - A disk that holds data is refused until `erase_system_disks` names it.
+trouble:
+  - "`holds a system that hapair has installed`: the server was booted into the live system although it has a system. Reboot it, and it starts that system."
+verify: "`lsblk -o NAME,SIZE,FSTYPE,PARTLABEL` shows the partitions; with two disks, /proc/mdstat shows [UU] for each array"
+when: { system: set }
+takes: a few seconds
+actions:
+  - system-disks:
+      disks: "{{ system.disks }}"
+      erase: "{{ system.erase }}"
+      root_mib: "{{ system.root_mib }}"
+      interfaces: "{% for interface in system.interfaces %}{{ interface.name }} {% endfor %}"
+      time_zone: "{{ system.time_zone }}"
+      template: system/disks.tera
