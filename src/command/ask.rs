@@ -132,6 +132,7 @@ pub fn wizard(
     }
     // Between the questions, the screen is free for other output.
     let mut wizard = Wizard::new(asker, machines, &catalog, global_options.lab.is_some(), draft);
+    let mut is_changing = false;
     loop {
         let facts = wizard.ask()?;
         let Some(file) = file.map(Path::to_owned).or_else(|| wizard.draft.get("@file").map(PathBuf::from)) else {
@@ -139,23 +140,38 @@ pub fn wizard(
             wizard.ask_question(&question)?;
             continue;
         };
-        let AfterWizard::Install { ignore } = then else { return only_save(&mut wizard, &file, global_options) };
-        // The BMCs are tested with the passwords that will be written to files later.
-        let loaded = wizard.draft.resolved().map_err(LoadError::Problems)?;
-        let mut setup = Setup::new(loaded.answers, global_options.clone())?;
-        setup.warnings = loaded.warnings;
-        setup.ignore.clone_from(ignore);
-        let review = wizard.review(&setup, &facts)?;
-        let (width, style) = wizard.asker().page();
-        wizard.asker().show(&review.lines(&setup, width, style));
-        let free = review.refusals.is_empty();
-        let reply = wizard.asker().ask(&final_question(free), &|_| Ok(()))?;
+        // The menu of settings returns after each change, so that several changes need only one more slow review.
+        is_changing = is_changing && wizard.choose_setting()?;
+        if is_changing {
+            continue;
+        }
+        let settings = wizard.review_settings();
+        let (question, ignore, told) = match then {
+            AfterWizard::Save if settings.is_empty() => return only_save(&mut wizard, &file, global_options),
+            AfterWizard::Save => {
+                wizard.asker().show(&settings);
+                (save_question(), &[][..], Vec::new())
+            }
+            AfterWizard::Install { ignore } => {
+                // The BMCs are tested with the passwords that will be written to files later.
+                let loaded = wizard.draft.resolved().map_err(LoadError::Problems)?;
+                let mut setup = Setup::new(loaded.answers, global_options.clone())?;
+                setup.warnings = loaded.warnings;
+                setup.ignore.clone_from(ignore);
+                let review = wizard.review(&setup, &facts)?;
+                let (width, style) = wizard.asker().page();
+                wizard.asker().show(&review.lines(&setup, &settings, width, style));
+                (final_question(review.refusals.is_empty(), !settings.is_empty()), &ignore[..], review.told)
+            }
+        };
+        let reply = wizard.asker().ask(&question, &|_| Ok(()))?;
         match &reply {
             _ if reply.sets_note_to("install") => {
                 save(&wizard.draft, &file)?;
                 wizard.asker().print(Tone::Faint, &format!("The answers are in {}.", file.display()));
-                return start_install(&file, global_options, ignore, review.told, cancel);
+                return start_install(&file, global_options, ignore, told, cancel);
             }
+            _ if reply.sets_note_to("change") => is_changing = true,
             _ if reply.sets_note_to("again") => {}
             _ if reply.sets_note_to("save") => return only_save(&mut wizard, &file, global_options),
             _ => {
@@ -177,8 +193,25 @@ fn only_save(wizard: &mut Wizard<'_>, file: &Path, global_options: &GlobalOption
     Ok(exit::DONE)
 }
 
+const CHANGE: (&str, &str) = ("Change a setting", "change");
+const BACK: (&str, &str) = ("Back", "back");
+const CHANGE_HELP: &str = "Change a setting: asks for one of the settings above, and keeps your other answers.";
+const BACK_HELP: &str = "Back: returns to the last question; from there, each Esc goes back one more. Ctrl-C quits without writing anything.";
+
+fn last_menu(text: &str, choices: &[(&str, &str)], why: &str, more: String) -> Question {
+    let choices = choices.iter().map(|(label, value)| Choice::value(*label, "@then", *value)).collect();
+    Question::choose("@then", "Final review", text, choices).because((why.to_owned(), more))
+}
+
+/// The last question of `hapair ask`.
+fn save_question() -> Question {
+    let more = format!("Save: writes the answers file (mode 0600), and installs nothing.\n{CHANGE_HELP}\n{BACK_HELP}");
+    let why = "hapair has proposed the settings above from what it found.";
+    last_menu("Save the answers?", &[("Save", "save"), CHANGE, BACK], why, more)
+}
+
 /// The last question before the first change. `free` is true if nothing prevents the install.
-fn final_question(free: bool) -> Question {
+fn final_question(free: bool, has_settings: bool) -> Question {
     let (text, first, why, what) = if free {
         (
             "Install now?",
@@ -195,19 +228,21 @@ fn final_question(free: bool) -> Question {
             "Check again: for when you have fixed something on the machines.",
         )
     };
-    let choices = [first, ("Save the answers and quit", "save"), ("Back", "back")];
-    let choices = choices.map(|(label, value)| Choice::value(label, "@then", value)).to_vec();
-    Question::choose("@then", "Final review", text, choices).because((
-        why.to_owned(),
-        format!(
-            "{what}\nSave the answers and quit: only writes the answers file. `hapair install` then does the same install without \
-             questions, and `hapair plan` shows every change with its diff.\n\
-             Back: returns to the last question; from there, each Esc goes back one more. Ctrl-C quits without writing anything."
-        ),
-    ))
+    let mut choices = vec![first, ("Save the answers and quit", "save"), BACK];
+    let mut more = vec![
+        what,
+        "Save the answers and quit: only writes the answers file. `hapair install` then does the same install without \
+         questions, and `hapair plan` shows every change with its diff.",
+        BACK_HELP,
+    ];
+    if has_settings {
+        choices.insert(1, CHANGE);
+        more.insert(1, CHANGE_HELP);
+    }
+    last_menu(text, &choices, why, more.join("\n"))
 }
 
-/// Asks where to save the answers.
+/// Proposes where to save the answers.
 fn file_question(draft: &Draft) -> Question {
     let cluster = draft.get("cluster").unwrap_or_default();
     // Prefer the name that the other commands look for. A second pair in the same folder gets a file named after it.
@@ -232,7 +267,7 @@ fn file_question(draft: &Draft) -> Question {
         "In which file should the answers be saved?",
         Kind::Text { default, check },
     );
-    question.because((
+    question.proposed("Answers file").because((
         "With this file, you can repeat the install unattended, continue it where it stopped, and check the pair later.".to_owned(),
         "It is written before the first change, and only you can read it (mode 0600).".to_owned(),
     ))

@@ -3,6 +3,8 @@
 //! The next question depends only on the answers so far and on the facts about the machines ([`QuestionContext::next`]). Each
 //! answer goes into the text of an answers file ([`draft::Draft`]), which the regular loader validates, so the wizard
 //! accepts nothing that a file could not contain. An [`asker::Asker`] presents the questions.
+//!
+//! A question with an obvious answer is [a proposal](Question::proposed): it is only asked if the user changes it in the review.
 
 mod addresses;
 pub mod asker;
@@ -14,6 +16,7 @@ mod disks;
 pub mod draft;
 mod fencing;
 mod hints;
+mod history;
 mod hosts;
 mod keys;
 mod login;
@@ -25,6 +28,7 @@ mod repairs;
 pub mod review;
 pub(crate) mod secret;
 pub(crate) mod services;
+mod settings;
 mod sheet;
 pub mod terminal;
 mod vms;
@@ -35,6 +39,7 @@ use anyhow::{Context as _, Result};
 
 use self::asker::Asker;
 use self::draft::Draft;
+use self::history::{History, Source};
 use self::machines::Machines;
 use self::question::{Kind, Question, Reply, as_typed};
 use crate::answers::design::Design;
@@ -43,6 +48,7 @@ use crate::answers::{Connection, Fix, fields};
 use crate::node::TransportError;
 use crate::node::host_key::KeyStatus;
 use crate::pair::facts::Facts;
+use crate::pair::network::cable::Cable;
 use crate::plan::step::Catalog;
 use crate::run::failure::unreachable;
 use crate::run::setup::Setup;
@@ -67,6 +73,8 @@ pub(crate) struct QuestionContext<'a> {
     is_half_written: bool,
     /// The design that an existing install or the platform imposes on the machines.
     installed: Option<Design>,
+    /// The user's public SSH key, or its file.
+    own_key: Option<String>,
 }
 
 impl QuestionContext<'_> {
@@ -138,13 +146,16 @@ pub struct Wizard<'a> {
     installed: Option<Design>,
     /// Answers so far.
     pub draft: Draft,
-    /// The draft before each answered question, for going back.
-    history: Vec<Draft>,
+    history: History,
     /// The machines where the login succeeded, each with the fingerprint of its host key if the key was accepted in the
     /// wizard.
     entered: BTreeMap<String, Option<String>>,
     /// How the machines were reached, and the facts gathered from them.
     found: Option<([Connection; 2], [Facts; 2])>,
+    /// The result of the last search for cables between those machines.
+    cables: Option<Vec<Cable>>,
+    /// The user through whom root of the first node got the SSH key. That consent covers the second node too.
+    key_user: Option<String>,
 }
 
 impl<'a> Wizard<'a> {
@@ -167,9 +178,11 @@ impl<'a> Wizard<'a> {
             is_half_written,
             installed: None,
             draft,
-            history: Vec::new(),
+            history: History::default(),
             entered: BTreeMap::new(),
             found: None,
+            cables: None,
+            key_user: None,
         }
     }
 
@@ -189,10 +202,10 @@ impl<'a> Wizard<'a> {
                 continue;
             }
             let Some(facts) = self.survey()? else { continue };
-            self.adopt_host_names(&facts)?;
             self.adopt_installed_design()?;
-            if self.draft.machines() == 2 && (!self.probe_bmc(&facts)? || !self.find_cables(&facts)?) {
-                continue;
+            if self.draft.machines() == 2 {
+                self.probe_bmc(&facts)?;
+                self.find_cables(&facts)?;
             }
             self.pin_certificates(&facts)?;
             let Some(question) = self.next(&facts) else { return Ok(facts) };
@@ -224,6 +237,7 @@ impl<'a> Wizard<'a> {
             new: self.new,
             is_half_written: self.is_half_written,
             installed: self.installed,
+            own_key: self.machines.own_key(),
         }
     }
 
@@ -237,31 +251,29 @@ impl<'a> Wizard<'a> {
         self.asker
     }
 
-    /// Goes back to the previous question; `false` at the first one.
+    /// Goes back to the last question that was asked; `false` at the first one.
     pub fn back(&mut self) -> bool {
-        match self.history.pop() {
-            Some(draft) => {
-                self.draft = draft;
-                true
-            }
-            None => false,
-        }
+        self.history.back().map(|draft| self.draft = draft).is_some()
     }
 
-    /// Asks a question and adds the answer to the draft, or goes back.
+    /// Adds the answer to a question to the draft, or goes back. The user is not asked if the question is a proposal,
+    /// or was answered before a setting was changed.
     pub fn ask_question(&mut self, question: &Question) -> Result<()> {
         let draft = &self.draft;
-        match self.asker.ask(question, &|values| draft.evaluate(values))? {
-            Reply::Values(values) => {
-                let next = self.draft.with(&values)?;
-                self.history.push(std::mem::replace(&mut self.draft, next));
-            }
-            Reply::Back => {
-                if !self.back() {
-                    self.asker.print(Tone::Faint, "This is the first question. Ctrl-C quits; nothing was changed.");
+        let (input, values, source) = match self.history.answer(question, draft) {
+            Some(answer) => answer,
+            None => match self.asker.ask(&self.history.preselect(question), &|values| draft.evaluate(values))? {
+                Reply::Answer { input, values } => (input, values, Source::User),
+                Reply::Back => {
+                    if !self.back() {
+                        self.asker.print(Tone::Faint, "This is the first question. Ctrl-C quits; nothing was changed.");
+                    }
+                    return Ok(());
                 }
-            }
-        }
+            },
+        };
+        let next = self.draft.with(&values)?;
+        self.history.push(std::mem::replace(&mut self.draft, next), question, input, source);
         Ok(())
     }
 
@@ -376,6 +388,7 @@ impl<'a> Wizard<'a> {
                 }
                 self.installed = self.find_design()?;
                 self.found = Some(([left, right], facts.clone()));
+                self.cables = None;
                 Ok(Some(facts))
             }
             Err((n, why)) => {
@@ -384,19 +397,6 @@ impl<'a> Wizard<'a> {
                 Ok(None)
             }
         }
-    }
-
-    /// Uses the machines' host names as node names without asking, if they are suitable.
-    fn adopt_host_names(&mut self, facts: &[Facts; 2]) -> Result<()> {
-        if (0..2).any(|n| self.draft.has(&format!("nodes[{n}].name"))) {
-            return Ok(());
-        }
-        let (Some(left), Some(right)) = (hosts::label(&facts[0]), hosts::label(&facts[1])) else { return Ok(()) };
-        if left != right {
-            let values = [left, right].into_iter().enumerate().map(|(n, name)| (format!("nodes[{n}].name"), name));
-            self.draft = self.draft.with(&values.collect())?;
-        }
-        Ok(())
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::ui::wizard::QuestionContext;
 use crate::ui::wizard::question::Question;
-use crate::ui::wizard::services::{PART, choose, is_due, secret};
+use crate::ui::wizard::services::{is_due, secret, value_or_none};
 
 pub(super) fn question(known: &QuestionContext<'_>) -> Option<Question> {
     if !is_due(known) {
@@ -10,19 +10,19 @@ pub(super) fn question(known: &QuestionContext<'_>) -> Option<Question> {
     }
     let lacks = |key: &str| !known.draft.has(key);
     let Some(way) = known.draft.get("@alerts") else {
-        let choices = [
-            ("by mail", "mail"),
-            ("by a webhook: Slack, Teams, Discord, ntfy...", "webhook"),
-            ("no alerts: nobody is told of a failed disk or machine", "none"),
-        ];
-        let question = choose(known, "@alerts", "How do you want to be told of problems?", choices)?;
+        let check = |typed: &str| match typed {
+            "webhook" => Ok(Vec::new()),
+            _ if typed.contains("://") => {
+                Err("A webhook's URL is a secret: type the word webhook, and the URL at the next question.".to_owned())
+            }
+            _ => Ok(vec![("alerts.mail".to_owned(), typed.to_owned())]),
+        };
+        let text = "Where should alerts go? A mail address, `webhook` (Slack, Teams, ntfy...), or `none`";
+        let question = value_or_none(known, "alerts", text, check)?;
         return Some(question.because(known.step("alerts", "alerts")));
     };
     match way.as_str() {
-        "mail" if lacks("alerts.mail") => Some(
-            Question::text("alerts.mail", PART, "Your mail address", None).because(known.step("alerts", "alerts.mail")),
-        ),
-        "mail" if lacks("alerts.smtp") => Some(secret(
+        _ if !lacks("alerts.mail") && lacks("alerts.smtp") => Some(secret(
             known,
             "alerts",
             "alerts.smtp",

@@ -2,32 +2,21 @@
 
 use crate::ui::wizard::QuestionContext;
 use crate::ui::wizard::question::Question;
-use crate::ui::wizard::services::{PART, choose, is_due, secret};
+use crate::ui::wizard::services::{PART, is_due, secret, value_or_none};
 
 pub(super) fn question(known: &QuestionContext<'_>) -> Option<Question> {
     if !is_due(known) {
         return None;
     }
     let draft = known.draft;
-    let Some(kind) = draft.get("@backup") else {
-        let choices = [
-            ("to a server, by SFTP, S3 or REST", "server"),
-            ("to a folder that both machines mount", "folder"),
-            ("no backups: what is deleted or damaged is lost", "none"),
-        ];
-        let question = choose(known, "@backup", "Where should the VMs be backed up each night?", choices)?;
-        return Some(question.because(known.step("backups", "backup")));
-    };
+    if !draft.has("@backup") {
+        let check = |typed: &str| Ok(vec![("backup.repository".to_owned(), typed.to_owned())]);
+        let text = "Where should the VMs be backed up each night? sftp:USER@HOST:/folder, s3:URL/BUCKET, rest:URL, a folder \
+                    that both machines mount, or `none`";
+        return Some(value_or_none(known, "backup", text, check)?.because(known.step("backups", "backup")));
+    }
     let text = |key: &str, text: &str| Question::text(key, PART, text, None).because(known.step("backups", key));
-    let Some(place) = draft.get("backup.repository") else {
-        return match kind.as_str() {
-            "server" => {
-                Some(text("backup.repository", "The repository (sftp:USER@HOST:/folder, s3:URL/BUCKET or rest:URL)"))
-            }
-            "folder" => Some(text("backup.repository", "Path of that folder")),
-            _ => None,
-        };
-    };
+    let place = draft.get("backup.repository")?;
     let keys: &[(&str, &str)] = match place.split(':').next()? {
         "sftp" if !draft.has("backup.host_key") => {
             return Some(text(

@@ -17,7 +17,7 @@ pub(crate) fn question(known: &QuestionContext<'_>) -> Option<Question> {
         None => {
             let choices = [("no, or not for now", "none"), ("one for both", "shared"), ("one each", "each")];
             let choices = choices.map(|(label, value)| Choice::value(label, "@ups", value)).to_vec();
-            Question::choose("@ups", PART, "Do the machines have a UPS?", choices)
+            Question::choose("@ups", PART, "Do the machines have a UPS?", choices).proposed("UPS")
         }
         Some("shared") => link(known, 0, true)?,
         Some("each") => (0..2).find_map(|n| link(known, n, false))?,

@@ -15,7 +15,7 @@ use crate::pair::facts::Facts;
 use crate::pair::facts::link::{Address, Link};
 use crate::ui::report::style::Tone;
 
-/// Draft notes for the cable search. `SEARCH` is `yes` or `no`. `CABLES` is `none`, or has one line "INTERFACE
+/// Draft notes for the cable search. `SEARCH` is `yes` or `no`. `CABLES` has one line "INTERFACE
 /// INTERFACE OTHERS" for each cable found.
 const SEARCH: &str = "@search";
 const CABLES: &str = "@cables";
@@ -81,12 +81,14 @@ fn instead_of_lease(known: &QuestionContext<'_>, n: usize, link: &Link) -> Optio
     };
     let same = item(known, n)(&link.name, format!("{}/{}", lease.address, lease.prefix), link.gateway);
     let choices = vec![
+        Choice::values(format!("the same, {}, but static: reserve it in the DHCP server", lease.address), same),
         Choice::value(other, &note, "other"),
-        Choice::values(format!("the same: I have reserved {} in the DHCP server", lease.address), same),
         Choice::value("none: it stays with DHCP, and gets no bridge for the VMs", &note, "none"),
     ];
     let text = format!("{name} has {} on {} from DHCP. Which static address should it get?", lease.address, link.name);
-    Some(Question::choose(note, NETWORK, text, choices).because(known.step("addresses", "nodes[].interfaces")))
+    // No other address can be proposed, because the range of the DHCP server is not known.
+    let question = Question::choose(note, NETWORK, text, choices).proposed(format!("Address of {name}, {}", link.name));
+    Some(question.because(known.step("addresses", "nodes[].interfaces")))
 }
 
 fn other_address(known: &QuestionContext<'_>, n: usize, link: &Link, lease: Address) -> Question {
@@ -132,6 +134,7 @@ fn other_address(known: &QuestionContext<'_>, n: usize, link: &Link, lease: Addr
         lease.prefix
     );
     Question::checked(format!("nodes[{n}].interfaces"), NETWORK, text, None, check)
+        .proposed_if(false, format!("New address of {}", known.name(n)))
         .because(known.step("addresses", "nodes[].interfaces[].address"))
 }
 
@@ -151,6 +154,9 @@ fn cable(known: &QuestionContext<'_>) -> Option<Question> {
             idle[1].join(", ")
         );
         let question = Question::confirm(SEARCH, NETWORK, text, ["Yes", "No, there is none"], true);
+        // Switching an interface on is a change before the review, so it needs consent of its own.
+        let are_up = known.facts.iter().flat_map(|facts| &facts.links).all(|it| !it.is_idle() || it.carrier.is_some());
+        let question = question.proposed_if(are_up, "Look for a cable");
         return Some(question.because(why("They are switched on for some seconds, and then left as they were.")));
     }
     let Some(chosen) = draft.get(CABLE) else {
@@ -160,10 +166,12 @@ fn cable(known: &QuestionContext<'_>) -> Option<Question> {
             Some(Choice::value(format!("{}, {kind}", cards.replace(' ', " to ")), CABLE, cards))
         };
         let mut choices: Vec<Choice> = draft.get(CABLES)?.lines().filter_map(choice).collect();
-        choices.first()?;
+        // A network that others use too is not given addresses unless the user says so.
+        let is_direct = draft.get(CABLES)?.lines().next()?.ends_with(" 0");
         choices.push(Choice::value("none", CABLE, "none"));
         let question =
-            Question::choose(CABLE, NETWORK, "Which cable should get addresses, for DRBD and the cluster?", choices);
+            Question::choose(CABLE, NETWORK, "Which cable should get addresses, for DRBD and the cluster?", choices)
+                .proposed_if(is_direct, "Cable");
         return Some(question.because(why(
             "On a cable of their own, the mirrors neither slow down your network nor can be read there.",
         )));
@@ -189,7 +197,8 @@ fn cable(known: &QuestionContext<'_>) -> Option<Question> {
         Ok((0..2).flat_map(|n| items[n](&cards[n], format!("{}/{prefix}", [address, next][n]), None)).collect())
     };
     let question =
-        Question::checked("@cable_address", NETWORK, text, usual.map(|address| format!("{address}/30")), check);
+        Question::checked("@cable_address", NETWORK, text, usual.map(|address| format!("{address}/30")), check)
+            .proposed("Addresses on the cable");
     Some(question.because(why("Only the two machines use this network, so any that you have nowhere else will do.")))
 }
 
@@ -215,31 +224,37 @@ fn bond(known: &QuestionContext<'_>) -> Option<Question> {
         Choice::value("no", "@bond", "no"),
     ];
     let text = format!("There is a second cable, {} to {}. Bond the two?", second.0, second.1);
-    Some(Question::choose("@bond", NETWORK, text, choices).because(known.step("network", "bonds")))
+    Some(
+        Question::choose("@bond", NETWORK, text, choices)
+            .proposed("Bond of two cables")
+            .because(known.step("network", "bonds")),
+    )
 }
 
 impl Wizard<'_> {
-    /// Searches for cables once the user has agreed. Returns `false` if the question has to be asked again.
-    pub(super) fn find_cables(&mut self, facts: &[Facts; 2]) -> Result<bool> {
+    /// Searches for cables once that has been agreed.
+    pub(super) fn find_cables(&mut self, facts: &[Facts; 2]) -> Result<()> {
         let is_due = self.draft.get(SEARCH).as_deref() == Some("yes") && !self.draft.has(CABLES);
         let (true, Some(first), Some(second)) = (is_due, self.reach(MACHINES[0]), self.reach(MACHINES[1])) else {
-            return Ok(true);
+            return Ok(());
         };
-        let cards = idle_interfaces(facts);
-        let why = match self.wait("looking for a cable", |machines| machines.find_cables([&first, &second], &cards))? {
-            Ok(cables) if !cables.is_empty() => {
-                let lines = cables.iter().map(|cable| format!("{} {}\n", cable.cards.join(" "), cable.others));
-                self.draft = self.draft.with(&vec![(CABLES.to_owned(), lines.collect())])?;
-                return Ok(true);
+        // The search is slow, so a change of another setting does not repeat it.
+        if self.cables.is_none() || self.history.was_asked() {
+            let cards = idle_interfaces(facts);
+            let found = self.wait("looking for a cable", |machines| machines.find_cables([&first, &second], &cards))?;
+            let why = match &found {
+                Ok(cables) if !cables.is_empty() => None,
+                Ok(_) => Some("No cable connects the unused interfaces, or IPv6 is off on them".to_owned()),
+                Err(lost) => Some(format!("A machine {lost}")),
+            };
+            if let Some(why) = why {
+                self.asker
+                    .print(Tone::Warning, &format!("{why}. To look again, change `Look for a cable` in the review."));
             }
-            Ok(_) => {
-                "No cable connects these interfaces, or IPv6 is off on them. Plug one in and look again, or go on without."
-                    .to_owned()
-            }
-            Err(lost) => format!("A machine {lost}"),
-        };
-        self.asker.print(Tone::Warning, &why);
-        self.back();
-        Ok(false)
+            self.cables = Some(found.unwrap_or_default());
+        }
+        let lines = self.cables.iter().flatten().map(|cable| format!("{} {}\n", cable.cards.join(" "), cable.others));
+        self.draft = self.draft.with(&vec![(CABLES.to_owned(), lines.collect())])?;
+        Ok(())
     }
 }

@@ -3,6 +3,7 @@
 
 use anyhow::Result;
 
+use super::draft::REMOVE;
 use super::machines::Protocol;
 use super::question::{Choice, Question, Values};
 use super::secret::{SECRET_STORAGE, Secret};
@@ -14,7 +15,12 @@ use crate::ui::report::style::Tone;
 
 /// Draft note: the user has chosen fencing by BMC, with either protocol.
 pub(super) const CHOSEN: &str = "@bmc";
+/// Draft note: the machines have no BMCs.
+pub(super) const NONE: &str = "@no_bmc";
+/// Draft note: `yes`, `again`, or `redfish` until the user has agreed to that protocol.
 const PROBED: &str = "@bmc_probed";
+/// Draft note: the second BMC does not share the login of the first.
+const OWN_LOGIN: &str = "@bmc_login";
 pub(crate) const PART: &str = "Fencing";
 
 /// The explanation for a key in the section `fencing`.
@@ -22,37 +28,46 @@ pub(super) fn why(known: &QuestionContext<'_>, key: &str) -> (String, String) {
     known.step("stonith", &format!("fencing.{key}"))
 }
 
+/// The questions' ids use this form of a node's block, so that their answers are kept when the node is renamed.
+pub(super) fn plain_block(n: usize) -> String {
+    format!("fencing.node{}", n + 1)
+}
+
 /// The path of a node's block under `fencing`: the node's name, or `node1` or `node2` if the file already uses that
 /// form.
 pub(super) fn block(known: &QuestionContext<'_>, n: usize) -> String {
-    let plain = format!("fencing.node{}", n + 1);
+    let plain = plain_block(n);
     if known.draft.has(&plain) { plain } else { format!("fencing.{}", known.name(n)) }
 }
 
-/// Asks for the first BMC's address. IPMI is assumed until the BMC has been probed.
-pub(super) fn first_address(known: &QuestionContext<'_>) -> Question {
-    let (key, text) = (format!("{}.address", block(known, 0)), format!("Address of the BMC of {}", known.name(0)));
-    let id = key.clone();
-    let check =
-        move |typed: &str| Ok(vec![("fencing.method".to_owned(), "ipmi".to_owned()), (key.clone(), typed.to_owned())]);
-    Question::checked(id, PART, text, None, check).because(why(known, "<node>.address"))
+/// Asks for the BMCs' addresses. IPMI is assumed until the first BMC has been probed.
+pub(super) fn addresses(known: &QuestionContext<'_>) -> Question {
+    let keys = [0, 1].map(|n| format!("{}.address", block(known, n)));
+    let check = move |typed: &str| {
+        let pair = |key: &str, value: &str| (key.to_owned(), value.to_owned());
+        if typed.eq_ignore_ascii_case("none") {
+            return Ok(vec![pair(NONE, "yes")]);
+        }
+        let words: Vec<&str> = typed.split([' ', ',']).filter(|word| !word.is_empty()).collect();
+        if !(1..=2).contains(&words.len()) {
+            return Err("Type two addresses with a space between them, or none.".to_owned());
+        }
+        let addresses = keys.iter().zip(words).map(|(key, address)| pair(key, address));
+        Ok([pair(CHOSEN, "yes"), pair("fencing.method", "ipmi")].into_iter().chain(addresses).collect())
+    };
+    let text = format!("Addresses of the BMCs of {} and {}, in this order, or `none`", known.name(0), known.name(1));
+    let hint = "Through the BMC (iLO, iDRAC, IMM...), one machine switches off the other when it stops answering. `none` shows other ways.";
+    Question::checked(CHOSEN, PART, text, None, check).because((hint.to_owned(), why(known, "method").1))
 }
 
 impl Wizard<'_> {
-    /// Probes the first BMC once its address is known, from the node that will use the BMC. Returns `false` if the
-    /// answers have changed.
-    pub(super) fn probe_bmc(&mut self, facts: &[Facts; 2]) -> Result<bool> {
+    /// Probes the first BMC once its address is known, from the node that will use the BMC.
+    pub(super) fn probe_bmc(&mut self, facts: &[Facts; 2]) -> Result<()> {
         let address = self.draft.get(&format!("{}.address", block(&self.known(facts), 0)));
-        let is_due = self.draft.has(CHOSEN) && !self.draft.has(PROBED);
-        let Some((address, peer)) = address.zip(self.reach(MACHINES[1])).filter(|_| is_due) else { return Ok(true) };
+        let is_due = self.draft.has(CHOSEN) && self.draft.get(PROBED).is_none_or(|note| note == "again");
+        let Some((address, peer)) = address.zip(self.reach(MACHINES[1])).filter(|_| is_due) else { return Ok(()) };
         let protocol =
             self.wait(&format!("asking the BMC {address}"), |machines| machines.probe_bmc(&peer, &address))?;
-        if protocol == Protocol::Redfish {
-            // Replace the answer that selected IPMI.
-            self.back();
-            self.ask_question(&redfish_question(&self.known(facts), &address))?;
-            return Ok(false);
-        }
         if protocol == Protocol::Unknown {
             let node = self.known(facts).name(1);
             let text = format!(
@@ -60,8 +75,9 @@ impl Wizard<'_> {
             );
             self.asker.print(Tone::Warning, &text);
         }
-        self.draft = self.draft.with(&vec![(PROBED.to_owned(), "yes".to_owned())])?;
-        Ok(true)
+        let note = if protocol == Protocol::Redfish { "redfish" } else { "yes" };
+        self.draft = self.draft.with(&vec![(PROBED.to_owned(), note.to_owned())])?;
+        Ok(())
     }
 
     /// Pins the certificate of each Redfish BMC at first contact, before any password is sent there. A certificate that the nodes trust
@@ -94,35 +110,74 @@ impl Wizard<'_> {
     }
 }
 
-fn redfish_question(known: &QuestionContext<'_>, address: &str) -> Question {
+/// Offers Redfish if the first BMC speaks nothing else. It is no proposal, because the BMCs' certificates are then pinned.
+pub(super) fn redfish_question(known: &QuestionContext<'_>) -> Option<Question> {
+    known.draft.get(PROBED).filter(|note| note == "redfish")?;
     let mut values: Values = [("fencing.method", "agent"), ("fencing.agent", redfish::AGENT), (PROBED, "yes")]
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
         .to_vec();
-    values.push((format!("{}.ip", block(known, 0)), address.to_owned()));
+    for block in [0, 1].map(|n| block(known, n)) {
+        let key = format!("{block}.address");
+        if let Some(address) = known.draft.get(&key) {
+            values.extend([(format!("{block}.ip"), address), (REMOVE.to_owned(), key)]);
+        }
+    }
     let choices =
-        vec![Choice::values("Yes", values), Choice::value("No, I'll enable IPMI over LAN first", CHOSEN, "yes")];
-    Question::choose("@redfish", PART, format!("{address} speaks Redfish, and no IPMI. Use that?"), choices)
-        .because(why(known, "agent"))
+        vec![Choice::values("Yes", values), Choice::value("No, I have now enabled IPMI over LAN", PROBED, "again")];
+    let text = format!("The BMC of {} speaks Redfish, and no IPMI. Use that?", known.name(0));
+    Some(Question::choose("@redfish", PART, text, choices).because(why(known, "agent")))
 }
 
-/// The next question about a node's BMC. `address` and `user` are the names of the keys to set.
-pub(super) fn login(known: &QuestionContext<'_>, n: usize, [address, user]: [&str; 2]) -> Option<Question> {
-    let (block, name) = (block(known, n), known.name(n));
-    let of = |key: &str| format!("{block}.{key}");
-    if !known.draft.has(&of(address)) {
-        let text = format!("Address of the BMC of {name}");
-        return Some(Question::text(of(address), PART, text, None).because(why(known, "<node>.address")));
+/// The next question about the BMCs. `address` and `user` are the names of the keys to set.
+pub(super) fn login(known: &QuestionContext<'_>, [address, user]: [&str; 2]) -> Option<Question> {
+    let of = |n: usize, key: &str| format!("{}.{key}", block(known, n));
+    let lacks = |n: usize, key: &str| !known.draft.has(&of(n, key));
+    if let Some(n) = (0..2).find(|n| lacks(*n, address)) {
+        let text = format!("Address of the BMC of {}", known.name(n));
+        return Some(
+            Question {
+                id: format!("{}.{address}", plain_block(n)),
+                ..Question::text(of(n, address), PART, text, None)
+            }
+            .because(why(known, "<node>.address")),
+        );
     }
-    if !known.draft.has(&of(user)) {
-        let text = format!("User name for the BMC of {name}");
-        let default = (n == 1).then(|| known.draft.get(&format!("{}.{user}", self::block(known, 0)))).flatten();
-        return Some(Question::text(of(user), PART, text, default).because(why(known, "<node>.user")));
+    let n = (0..2).find(|n| lacks(*n, user) || lacks(*n, "password"))?;
+    let is_shared = lacks(1, user) && lacks(1, "password") && !known.draft.has(OWN_LOGIN);
+    if n == 1 && is_shared {
+        return second_login(known, user);
     }
-    (!known.draft.has(&of("password"))).then(|| password(known, n, of("password")))
+    let whose = if is_shared { "the BMCs".to_owned() } else { format!("the BMC of {}", known.name(n)) };
+    let mut question = if lacks(n, user) {
+        Question::text(of(n, user), PART, format!("User name for {whose}"), known.draft.get(&of(0, user)))
+            .because(why(known, "<node>.user"))
+    } else {
+        password(known, n, &whose)
+    };
+    question.id = question.id.replace(&block(known, n), &plain_block(n));
+    Some(question)
 }
 
-/// Asks where to store a BMC's password, then asks for the password.
-fn password(known: &QuestionContext<'_>, n: usize, path: String) -> Question {
+/// Proposes the first BMC's login for the second BMC.
+fn second_login(known: &QuestionContext<'_>, user: &str) -> Option<Question> {
+    let first = |key: &str| known.draft.get(&format!("{}.{key}", block(known, 0)));
+    let mut values = vec![(format!("{}.{user}", block(known, 1)), first(user)?)];
+    values.extend(secret(known, 1).same_as(known, &first("password")?));
+    let choices = vec![
+        Choice::values(format!("the same user and password as for {}", known.name(0)), values),
+        Choice::value("another user or password", OWN_LOGIN, "yes"),
+    ];
+    let question = Question::choose(OWN_LOGIN, PART, format!("Which login has the BMC of {}?", known.name(1)), choices);
+    Some(question.proposed(format!("BMC login of {}", known.name(1))).because(why(known, "<node>.user")))
+}
+
+fn secret(known: &QuestionContext<'_>, n: usize) -> Secret {
+    let (key, file) = (format!("{}.password", block(known, n)), format!("{}.password", known.name(n)));
+    Secret { key, file, variable: format!("BMC{}_PASSWORD", n + 1) }
+}
+
+/// Proposes where to store a BMC's password, then asks for the password.
+fn password(known: &QuestionContext<'_>, n: usize, whose: &str) -> Question {
     let why = why(known, "<node>.password");
     if !known.draft.has(SECRET_STORAGE) {
         let choices = [
@@ -131,7 +186,9 @@ fn password(known: &QuestionContext<'_>, n: usize, path: String) -> Question {
             ("in the answers file, readable only by you (0600)", "clear"),
         ];
         let choices = choices.map(|(label, value)| Choice::value(label, SECRET_STORAGE, value)).to_vec();
-        return Question::choose(SECRET_STORAGE, PART, "Where should the passwords be kept?", choices).because(why);
+        return Question::choose(SECRET_STORAGE, PART, "Where should the passwords be kept?", choices)
+            .proposed("Passwords")
+            .because(why);
     }
     let check = |typed: &str| {
         value::line(typed).map_err(|why| format!("The password {why}"))?;
@@ -143,7 +200,5 @@ fn password(known: &QuestionContext<'_>, n: usize, path: String) -> Question {
         }
         Ok(())
     };
-    let name = known.name(n);
-    let secret = Secret { key: path, file: format!("{name}.password"), variable: format!("BMC{}_PASSWORD", n + 1) };
-    secret.question(known, PART, format!("Password for the BMC of {name}"), check).because(why)
+    secret(known, n).question(known, PART, format!("Password for {whose}"), check).because(why)
 }

@@ -41,7 +41,8 @@ pub(super) fn bridge(known: &QuestionContext<'_>) -> Option<Question> {
     if let Some(interface) =
         draft.get("networks[0].interface").filter(|_| draft.get("@bridge").as_deref() == Some("vlan"))
     {
-        let question = Question::text("networks[0].vlan", PART, format!("Which VLAN on {interface}?"), None);
+        let question = Question::text("networks[0].vlan", PART, format!("Which VLAN on {interface}?"), None)
+            .proposed_if(false, "VLAN of the bridge");
         return (!draft.has("networks[0].vlan")).then(|| question.because(known.step("network", "networks[].vlan")));
     }
     if !known.new || draft.has("@bridge") || !available(known).is_empty() {
@@ -84,8 +85,10 @@ pub(super) fn bridge(known: &QuestionContext<'_>) -> Option<Question> {
     let mut choices: Vec<Choice> = links.iter().map(untagged).collect();
     let none = Choice::value("none for now: the VMs have no network", "@bridge", "none");
     // The default choice must not be the cluster's own link, or a VLAN that may not exist.
-    choices.insert(if choices[0].is_enabled() { choices.len() } else { 0 }, none);
+    let is_usable = choices[0].is_enabled();
+    choices.insert(if is_usable { choices.len() } else { 0 }, none);
     choices.push(choice(format!("{name} in a VLAN on {}", cards(likely)), likely, "vlan"));
     let text = "Which bridge should hapair create for the virtual machines?";
-    Some(Question::choose("networks[0].interface", PART, text, choices).because(known.step("network", "networks")))
+    let question = Question::choose("networks[0].interface", PART, text, choices).proposed_if(is_usable, "Bridge");
+    Some(question.because(known.step("network", "networks")))
 }

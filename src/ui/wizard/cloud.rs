@@ -13,11 +13,12 @@ const PART: &str = "Virtual machines";
 const IMAGE: &str = "https://cloud.debian.org/images/cloud/trixie/latest/debian-13-generic-amd64.qcow2";
 
 /// Asks for the image of the VM with this number.
-pub(super) fn image(known: &QuestionContext<'_>, n: usize) -> Question {
+pub(super) fn image(known: &QuestionContext<'_>, n: usize, name: &str) -> Question {
     let key = format!("vms[{n}].from");
     let id = key.clone();
     let check = move |typed: &str| Ok(vec![(key.clone(), existing(typed)?)]);
     Question::checked(id, PART, "URL or path of the cloud image", Some(IMAGE.to_owned()), check)
+        .proposed_if(n == 0 && known.new && !known.lab, format!("Image of {name}"))
         .because(known.step("vms", "vms[].from"))
 }
 
@@ -45,12 +46,15 @@ pub(super) fn login(known: &QuestionContext<'_>, n: usize, name: &str) -> Option
             move |typed: &str| Ok(vec![(if typed == "none" { &unchecked } else { &sum }.clone(), typed.to_owned())]);
         return Some(
             Question::checked(id, PART, "SHA-256 checksum of the image", Some("none".to_owned()), check)
+                // Debian replaces the default image every few weeks, so its checksum would not stay valid.
+                .proposed_if(
+                    draft.get(&format!("vms[{n}].from")).as_deref() == Some(IMAGE),
+                    format!("Checksum for {name}"),
+                )
                 .because(why("sha256")),
         );
     }
     if !draft.has(&of("ssh_keys")) {
-        let usual = ["ed25519", "ecdsa", "rsa"].map(|kind| format!("~/.ssh/id_{kind}.pub"));
-        let default = usual.into_iter().find(|path| load::public_keys(path).is_ok());
         let list = of("ssh_keys");
         let check = move |typed: &str| {
             let pasted = crate::answers::load::public_key::parse(typed).map(|key| vec![key]);
@@ -58,7 +62,8 @@ pub(super) fn login(known: &QuestionContext<'_>, n: usize, name: &str) -> Option
             Ok(keys.into_iter().enumerate().map(|(index, key)| (format!("{list}[{index}]"), key)).collect())
         };
         let text = format!("Your public SSH key for {name}, or its file");
-        return Some(Question::checked(of("ssh_keys"), PART, text, default, check).because(why("cloud_init.ssh_keys")));
+        let question = Question::checked(of("ssh_keys"), PART, text, known.own_key.clone(), check);
+        return Some(question.proposed(format!("SSH key for {name}")).because(why("cloud_init.ssh_keys")));
     }
     let bridge = draft.get(&format!("vms[{n}].bridge")).filter(|bridge| bridge != "none")?;
     let link = bridges::available(known).into_iter().find(|(name, _)| *name == bridge).and_then(|(_, link)| link);
@@ -81,6 +86,7 @@ pub(super) fn login(known: &QuestionContext<'_>, n: usize, name: &str) -> Option
         let text = format!("A free address for {name}, written like {like}, or dhcp");
         return Some(
             Question::checked(of("address"), PART, text, Some("dhcp".to_owned()), check)
+                .proposed(format!("Address of {name}"))
                 .because(why("cloud_init.address")),
         );
     }
@@ -99,7 +105,8 @@ pub(super) fn login(known: &QuestionContext<'_>, n: usize, name: &str) -> Option
             let default = Some(name_server.or(known_router).unwrap_or_else(|| "none".to_owned()));
             let check =
                 move |typed: &str| Ok(vec![(if typed == "none" { &none } else { &path }.clone(), typed.to_owned())]);
-            let question = Question::checked(of(key), PART, format!("{what} of {name}"), default, check);
+            let (text, is_detected) = (format!("{what} of {name}"), default.as_deref() != Some("none"));
+            let question = Question::checked(of(key), PART, &text, default, check).proposed_if(is_detected, text);
             return Some(question.because(why(&format!("cloud_init.{key}"))));
         }
     }

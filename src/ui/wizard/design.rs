@@ -33,7 +33,7 @@ pub(super) fn rules_out_default(known: &QuestionContext<'_>, key: &str) -> bool 
     known.draft.problems().iter().any(|problem| problem.missing && problem.path == key)
 }
 
-/// Asks how the VMs' disks are mirrored. The layout can't be changed later, so it is never left to the default.
+/// Asks how the VMs' disks are mirrored. The layout can't be changed later, so only the recommended one is proposed.
 pub(super) fn layout(known: &QuestionContext<'_>) -> Option<Question> {
     if known.draft.has(LAYOUT) {
         return None;
@@ -60,5 +60,6 @@ pub(super) fn layout(known: &QuestionContext<'_>) -> Option<Question> {
     let why = "With a mirror of its own a VM is back sooner after a node is lost, and has snapshots. A pair keeps its layout.";
     let (_, more) = known.step("drbd-resource", LAYOUT);
     let text = "How are the disks of the virtual machines mirrored?";
-    Some(Question::new(LAYOUT, "Storage", text, Kind::Choose { choices, default }).because((why.to_owned(), more)))
+    let question = Question::new(LAYOUT, "Storage", text, Kind::Choose { choices, default });
+    Some(question.proposed_if(default == 0, "Storage layout").because((why.to_owned(), more)))
 }

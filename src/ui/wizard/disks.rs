@@ -32,7 +32,9 @@ pub(super) fn devices(known: &QuestionContext<'_>) -> Option<Question> {
             let choices = choices(known, n);
             let why = known.step("partition", "nodes[].device");
             if choices.iter().any(Choice::is_enabled) {
-                return Some(Question::choose(path, PART, text, choices).because(why));
+                let is_obvious = is_only_free_space(&choices);
+                let question = Question::choose(path, PART, text, choices).because(why);
+                return Some(question.proposed_if(is_obvious, format!("Device of {}", known.name(n))));
             }
             let text =
                 format!("No free device was found on {}. Path of the device that DRBD should mirror", known.name(n));
@@ -59,8 +61,17 @@ pub(super) fn devices(known: &QuestionContext<'_>) -> Option<Question> {
         let kind = if known.draft.has("nodes[0].volume_group") { "logical volume" } else { "partition" };
         let text = format!("How large should the new {kind} be?{room}");
         Question::text("storage.create", PART, text, Some("rest".to_owned()))
+            .proposed(format!("Size of the {kind}"))
             .because(known.step("partition", "storage.create"))
     })
+}
+
+/// Whether unallocated space is all that can be chosen. An existing device is never proposed, even if it looks empty: it
+/// may hold data that is not recognised.
+fn is_only_free_space(choices: &[Choice]) -> bool {
+    let usable: Vec<&Choice> = choices.iter().filter(|choice| choice.is_enabled()).collect();
+    let is_made = |(path, value): &(String, String)| path.starts_with("@device:") && value == "made";
+    matches!(usable[..], [Choice { take: ChoiceEffect::Values(values), .. }] if values.iter().any(is_made))
 }
 
 /// Describes a disk: `sda, 500 GiB Samsung SSD 870, S/N S5Y1`.
@@ -192,5 +203,9 @@ fn consent(known: &QuestionContext<'_>, n: usize) -> Option<Question> {
             names.join(", ")
         ))
     };
-    Some(Question::checked(path, PART, text, None, check).because(known.step("partition", "nodes[].erase")))
+    // The id names the device, so that the consent is not kept for another partition of the same disk.
+    Some(
+        Question::checked(format!("{path} {device}"), PART, text, None, check)
+            .because(known.step("partition", "nodes[].erase")),
+    )
 }

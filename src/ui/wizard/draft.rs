@@ -15,6 +15,9 @@ use crate::answers::{Secret, edit, tree};
 /// Setting this note makes the fencing devices the first level, and the watchdogs the second.
 pub(super) const ADD_WATCHDOG: &str = "@add_watchdog";
 
+/// Setting this note to the path of a key removes that key.
+pub(super) const REMOVE: &str = "@remove";
+
 /// The answers so far.
 #[derive(Debug, Clone, Default)]
 pub struct Draft {
@@ -91,6 +94,8 @@ impl Draft {
                 draft.files.insert(name.to_owned(), Secret::new(value.as_str()));
             } else if path == ADD_WATCHDOG {
                 draft.text = levels::with_watchdog(&draft.text)?;
+            } else if path == REMOVE {
+                draft.text = edit::remove_key(&draft.text, value)?;
             } else if path.starts_with('@') {
                 draft.notes.insert(path.clone(), value.clone());
             } else {

@@ -12,18 +12,16 @@ use crate::pair::device::{bytes, is_unique_serial};
 pub(super) fn fencing(known: &QuestionContext<'_>) -> Option<Question> {
     let draft = known.draft;
     let Some(method) = draft.get("fencing.method") else {
-        if draft.has(bmc::CHOSEN) {
-            return Some(bmc::first_address(known));
+        if !draft.has(bmc::NONE) {
+            return Some(bmc::addresses(known));
         }
         let choices = [
-            ("BMC: each machine has one (iLO, iDRAC, IMM...), with IPMI or Redfish", "bmc"),
-            ("another fence agent: a switched power strip, a hypervisor's API...", "agent"),
+            ("a fence agent: a switched power strip, a hypervisor's API...", "agent"),
             ("SBD: a watchdog in each machine and a small shared disk", "sbd"),
             ("watchdog: no BMC; a watchdog in each machine, and a third small machine as witness", "watchdog"),
             ("SSH: only for trying things out, it can't stop a machine that hangs", "ssh"),
         ];
         let choice = |(label, value): (&str, &str)| match value {
-            "bmc" => Choice::value(label, bmc::CHOSEN, "yes"),
             "watchdog" if !is_per_vm(known) => Choice::disabled(label, "needs a mirror for each VM"),
             _ => Choice::value(label, "fencing.method", value),
         };
@@ -32,10 +30,10 @@ pub(super) fn fencing(known: &QuestionContext<'_>) -> Option<Question> {
         return Some(Question::choose("fencing.method", PART, text, choices).because(why(known, "method")));
     };
     match method.to_ascii_lowercase().as_str() {
-        "ipmi" => (0..2).find_map(|n| bmc::login(known, n, ["address", "user"])).or_else(|| second_method(known)),
-        "agent" if draft.has(bmc::CHOSEN) => {
-            (0..2).find_map(|n| bmc::login(known, n, ["ip", "username"])).or_else(|| second_method(known))
-        }
+        "ipmi" => bmc::redfish_question(known)
+            .or_else(|| bmc::login(known, ["address", "user"]))
+            .or_else(|| second_method(known)),
+        "agent" if draft.has(bmc::CHOSEN) => bmc::login(known, ["ip", "username"]).or_else(|| second_method(known)),
         "sbd" => sbd(known),
         "agent" => agent(known),
         "ssh" if !known.lab && !draft.has("fencing.accept_unsafe") => Some(accept(known)),
@@ -48,26 +46,31 @@ pub(super) fn fencing(known: &QuestionContext<'_>) -> Option<Question> {
 fn second_method(known: &QuestionContext<'_>) -> Option<Question> {
     const NOTE: &str = "@second_method";
     const RISK: &str = "If a machine loses its power, its BMC does too; its VMs then stay off until a person steps in";
-    let why = (format!("{RISK}."), known.step("witness", "witness").1);
-    match known.draft.get(NOTE).as_deref() {
-        _ if !known.draft.has(bmc::CHOSEN) => None,
-        None if is_per_vm(known) => {
-            let choices = vec![
-                Choice::value("the machines' watchdogs, with a NAS or a third machine as witness", ADD_WATCHDOG, "yes"),
-                Choice::value("nothing for now; `hapair witness add` sets that up later", NOTE, "none"),
-            ];
-            Some(Question::choose(NOTE, PART, "What fences a node when a BMC does not answer?", choices).because(why))
-        }
-        None | Some("none") => {
-            let check = |typed: &str| match typed {
-                "accept" => Ok(vec![(NOTE.to_owned(), "accepted".to_owned())]),
-                _ => Err("Type the word accept, or go back with Esc.".to_owned()),
-            };
-            let text = "The BMCs are the only way of fencing. Type `accept` to go on without a second one";
-            Some(Question::checked("@only_bmcs", PART, text, None, check).because(why))
-        }
-        Some(_) => None,
+    if !known.draft.has(bmc::CHOSEN) || known.draft.has(NOTE) {
+        return None;
     }
+    let can_have_witness = is_per_vm(known);
+    let check = move |typed: &str| {
+        let pair = |key: &str, value: &str| (key.to_owned(), value.to_owned());
+        match typed {
+            "accept" => Ok(vec![pair(NOTE, "accepted")]),
+            _ if !can_have_witness => Err("Type the word accept, or go back with Esc.".to_owned()),
+            _ if typed.contains('@') || typed == "local" => {
+                Ok(vec![pair(ADD_WATCHDOG, "yes"), pair("witness.ssh", typed)])
+            }
+            _ => Err("Type a login such as root@nas:2222, or `local` for this machine, or the word accept.".to_owned()),
+        }
+    };
+    let (text, cure) = if can_have_witness {
+        (
+            "Login to a witness (user@host[:port]), or `accept` to fence by the BMCs only",
+            " A NAS or a third machine as witness prevents that; `hapair witness add` adds one later.",
+        )
+    } else {
+        ("The BMCs are the only way of fencing. Type `accept` to go on without a second one", "")
+    };
+    let why = (format!("{RISK}.{cure}"), known.step("witness", "witness").1);
+    Some(Question::checked(NOTE, PART, text, None, check).because(why))
 }
 
 fn is_per_vm(known: &QuestionContext<'_>) -> bool {
@@ -96,7 +99,8 @@ pub(super) fn timing(known: &QuestionContext<'_>) -> Option<Question> {
     };
     let choices = choices.map(|(label, value)| Choice::value(label, KEY, value)).to_vec();
     let why = "The sooner a silent machine is switched off, the sooner its VMs run again; but one that was only held up is switched off too.";
-    let question = Question::choose(KEY, "Failover", "When does a silent machine count as lost?", choices);
+    let question = Question::choose(KEY, "Failover", "When does a silent machine count as lost?", choices)
+        .proposed("Failover timing");
     Some(question.because((why.to_owned(), known.step("messaging", KEY).1)))
 }
 
@@ -150,7 +154,7 @@ fn agent(known: &QuestionContext<'_>) -> Option<Question> {
         _ => Err(format!("{} is not a parameter; write name=value pairs, separated by spaces", value::quote(word))),
     };
     let check = move |typed: &str| typed.split_whitespace().map(&parameter).collect();
-    Some(Question::checked(block(known, n), PART, text, None, check).because(why(known, "<node>.<parameter>")))
+    Some(Question::checked(bmc::plain_block(n), PART, text, None, check).because(why(known, "<node>.<parameter>")))
 }
 
 /// SSH is not real fencing, so the user has to type a word to accept it.

@@ -52,7 +52,10 @@ const HINTS: &[(&str, &str)] = &[
     ("vms[].cloud_init.gateway", "Your router's address, through which the VM reaches other networks."),
     ("vms[].cloud_init.dns", "The server that looks up names for the VM; often your router too."),
     ("web", "Colleagues then see the pair, and work with their VMs, in a browser and without being root."),
-    ("vms[].prefer", "The VM runs there whenever it can, and on the other machine meanwhile."),
+    (
+        "vms[].prefer",
+        "The VM starts there if it can. After a failover it stays on the other machine until you move it.",
+    ),
 ];
 
 /// The hint for `key`; `None` if the key's own description is sufficient.

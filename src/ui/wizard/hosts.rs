@@ -61,25 +61,27 @@ pub(super) fn confirm_host_key(who: &str, file: &str) -> Question {
     ))
 }
 
-/// Asks for the nodes' names, only if the machines' own host names can't be used.
+/// Proposes the nodes' names: the machines' own host names, if they can be used.
 pub(super) fn names(known: &QuestionContext<'_>) -> Option<Question> {
     let path = |n: usize| format!("nodes[{n}].name");
     let n = (0..2).find(|n| !known.draft.has(&path(*n)))?;
     let other = known.draft.get(&path(1 - n));
     let own = label(&known.facts[n]).filter(|name| Some(name) != other.as_ref());
     let default = own.unwrap_or(format!("node{}", n + 1));
-    let text = format!("Name of the {} machine", if n == 0 { "first" } else { "second" });
-    Some(Question::text(path(n), PART, text, Some(default)).because(known.step("hosts", "nodes[].name")))
+    let which = if n == 0 { "first" } else { "second" };
+    let question = Question::text(path(n), PART, format!("Name of the {which} machine"), Some(default));
+    let question = question.proposed_if(n < known.draft.machines(), format!("Name of node {}", n + 1));
+    Some(question.because(known.step("hosts", "nodes[].name")))
 }
 
 /// A machine's host name, if it can be used as a node's name.
-pub(super) fn label(facts: &Facts) -> Option<String> {
+fn label(facts: &Facts) -> Option<String> {
     let name = facts.hostname.split('.').next().unwrap_or_default().to_lowercase();
     let nobody = ["localhost", "debian", "ubuntu", "unassigned", "none"];
     net::host_label(&name).ok().filter(|name| !nobody.contains(&name.as_str()))
 }
 
-/// Asks for the cluster's name.
+/// Proposes the cluster's name.
 pub(super) fn cluster(known: &QuestionContext<'_>) -> Option<Question> {
     if known.draft.has("cluster") {
         return None;
@@ -90,6 +92,7 @@ pub(super) fn cluster(known: &QuestionContext<'_>) -> Option<Question> {
     let default = if (3..=15).contains(&stem.len()) && stem != "node" { stem } else { "pair" };
     Some(
         Question::text("cluster", PART, "Name of the pair", Some(default.to_owned()))
+            .proposed("Name of the pair")
             .because(known.step("messaging", "cluster")),
     )
 }
@@ -177,7 +180,8 @@ pub(super) fn network(known: &QuestionContext<'_>) -> Option<Question> {
         choices.push(Choice::value("other addresses, typed by hand", "@addresses", "typed"));
         let text = "Which network carries DRBD and the cluster?";
         let why = known.step("messaging", "nodes[].address");
-        return Some(Question::choose("nodes[0].address", NETWORK, text, choices).because(why));
+        let question = Question::choose("nodes[0].address", NETWORK, text, choices).because(why);
+        return Some(question.proposed_if(!wires[0].has_no_cable(), "Link for DRBD"));
     }
     if let Some(n) = missing.iter().position(|missing| *missing) {
         let text = format!("Address of {} for DRBD and the cluster", known.name(n));
@@ -201,5 +205,5 @@ pub(super) fn network(known: &QuestionContext<'_>) -> Option<Question> {
     choices.push(Choice::value("none: a single cut cable then splits the pair", "@second", "none"));
     let why = known.step("messaging", "nodes[].second_address");
     let text = "Which network is the second link of the cluster?";
-    Some(Question::choose("nodes[0].second_address", NETWORK, text, choices).because(why))
+    Some(Question::choose("nodes[0].second_address", NETWORK, text, choices).because(why).proposed("Second link"))
 }

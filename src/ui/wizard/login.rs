@@ -5,7 +5,7 @@ use anyhow::Result;
 use super::hosts::PART;
 use super::machines::Account;
 use super::question::{Choice, Question, Reply};
-use super::{Wizard, describe_reach};
+use super::{MACHINES, Wizard, describe_reach};
 use crate::answers::Connection;
 use crate::answers::load::net;
 use crate::node::TransportError;
@@ -32,11 +32,19 @@ impl Wizard<'_> {
             if lacks_login { "does not accept your SSH key yet" } else { "can't become root without a password" };
         self.asker.print(Tone::Warning, &format!("{who} {lack}."));
         let key = if self.machines.lacks_key(reach) { "a new SSH key" } else { "your SSH key" };
-        let question =
-            if user == ROOT { password_user_question(&who, key) } else { key_account_question(user, key, lacks_login) };
-        let answer = match self.asker.ask(&question, &|_| Ok(()))? {
-            Reply::Values(values) => values.into_iter().next().map(|(_, value)| value),
-            Reply::Back => None,
+        let answer = if section == MACHINES[1] && self.key_user.as_ref() == Some(user) {
+            self.asker.print(Tone::Plain, &format!("Installing {key} for root, as on the first machine."));
+            Some(ROOT.to_owned())
+        } else {
+            let question = if user == ROOT {
+                password_user_question(&who, key)
+            } else {
+                key_account_question(user, key, lacks_login, section == MACHINES[0])
+            };
+            match self.asker.ask(&question, &|_| Ok(()))? {
+                Reply::Answer { values, .. } => values.into_iter().next().map(|(_, value)| value),
+                Reply::Back => None,
+            }
         };
         let (login, account) = match (user == ROOT, answer.as_deref()) {
             (true, Some(ROOT)) | (false, Some("own")) => (reach.clone(), Account::Own),
@@ -50,6 +58,9 @@ impl Wizard<'_> {
         };
         if let Err(error) = self.machines.copy_key(&login, account) {
             return Ok(Err(format!("{error:#}.")));
+        }
+        if section == MACHINES[0] && user != ROOT && account == Account::Root {
+            self.key_user = Some(user.clone());
         }
         let through = match &login {
             Connection::Ssh { user, .. } if account == Account::Root && section.starts_with("nodes") => {
@@ -95,11 +106,12 @@ fn why() -> (String, String) {
 }
 
 /// The question about installing the key when the login is that of an ordinary user.
-fn key_account_question(user: &str, key: &str, lacks_login: bool) -> Question {
+fn key_account_question(user: &str, key: &str, lacks_login: bool, is_first: bool) -> Question {
     const ID: &str = "@root_key";
     let own =
         lacks_login.then(|| Choice::value(format!("Only for {user}, who has sudo without a password"), ID, "own"));
-    let choices = [Some(Choice::value("Yes", ID, ROOT)), own, Some(Choice::value("No, I'll do it myself", ID, "no"))];
+    let yes = if is_first { "Yes, and on the second machine too if it needs that" } else { "Yes" };
+    let choices = [Some(Choice::value(yes, ID, ROOT)), own, Some(Choice::value("No, I'll do it myself", ID, "no"))];
     let text = format!("Install {key} for root, through {user} and su or sudo?");
     Question::choose(ID, PART, text, choices.into_iter().flatten().collect()).because(why())
 }

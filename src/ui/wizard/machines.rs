@@ -6,8 +6,8 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result};
 
 use super::review::Review;
-use crate::answers::Connection;
 use crate::answers::design::Design;
+use crate::answers::{Connection, load};
 use crate::diagnosis::preflight::asked;
 use crate::node::host_key::{self, HostKey, KeyStatus};
 use crate::node::local::Local;
@@ -42,7 +42,7 @@ pub enum Protocol {
 }
 
 /// The wizard's operations on the machines. Only [`Machines::copy_key`] and [`Machines::find_cables`] change anything
-/// on a machine, and only after the user has agreed.
+/// on a machine, and only after the user has agreed. A search on interfaces that are already up changes nothing.
 pub trait Machines {
     /// Whether a machine's host key is known.
     fn check_host_key(&mut self, reach: &Connection) -> Result<KeyStatus, TransportError>;
@@ -55,6 +55,9 @@ pub trait Machines {
 
     /// Whether the user has no SSH key to copy yet, so that one has to be created.
     fn lacks_key(&self, reach: &Connection) -> bool;
+
+    /// The user's public SSH key or its file, for logging in to a VM.
+    fn own_key(&self) -> Option<String>;
 
     /// Logs in with a password and copies the user's SSH key to the account `to`. Creates a key first if there is none.
     fn copy_key(&mut self, reach: &Connection, to: Account) -> Result<()>;
@@ -139,6 +142,11 @@ impl Machines for RealMachines {
 
     fn lacks_key(&self, reach: &Connection) -> bool {
         self.target(reach).is_some_and(|target| !login::has_key(&target))
+    }
+
+    fn own_key(&self) -> Option<String> {
+        let usual = ["ed25519", "ecdsa", "rsa"].map(|kind| format!("~/.ssh/id_{kind}.pub"));
+        usual.into_iter().find(|path| load::public_keys(path).is_ok())
     }
 
     fn copy_key(&mut self, reach: &Connection, to: Account) -> Result<()> {

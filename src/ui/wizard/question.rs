@@ -17,7 +17,8 @@ pub(crate) fn as_typed(path: &str) -> Check {
 
 #[derive(Clone)]
 pub struct Question {
-    /// The key in the answers file that the question sets, or a note (`@...`).
+    /// The key in the answers file that the question sets, or a note (`@...`). When a setting is changed, the other
+    /// answers are kept by this id.
     pub id: String,
     /// The heading above the question.
     pub part: &'static str,
@@ -29,6 +30,10 @@ pub struct Question {
     pub more: String,
     /// The possible answers.
     pub kind: Kind,
+    /// The title under which the review lists the answer and offers to change it.
+    pub setting: Option<String>,
+    /// The wizard takes the default without asking, if the default is valid.
+    pub is_proposal: bool,
 }
 
 /// The possible answers.
@@ -133,7 +138,8 @@ impl Question {
 
     /// A question of any kind.
     pub fn new(id: impl Into<String>, part: &'static str, text: impl Into<String>, kind: Kind) -> Self {
-        Self { id: id.into(), part, text: text.into(), why: String::new(), more: String::new(), kind }
+        let (why, more) = Default::default();
+        Self { id: id.into(), part, text: text.into(), why, more, kind, setting: None, is_proposal: false }
     }
 
     /// Adds the reason: one sentence, and a long explanation for `?`.
@@ -142,13 +148,62 @@ impl Question {
         (self.why, self.more) = (why, more);
         self
     }
+
+    /// Makes the question a proposal: the wizard takes its default without asking, and the review lists it as `title`.
+    /// Never propose what destroys data, trusts a host key or weakens fencing.
+    #[must_use]
+    pub fn proposed(self, title: impl Into<String>) -> Self {
+        self.proposed_if(true, title)
+    }
+
+    /// Like [`Question::proposed`], but the question is asked unless `is_obvious`. The review lists it in both cases.
+    #[must_use]
+    pub fn proposed_if(mut self, is_obvious: bool, title: impl Into<String>) -> Self {
+        (self.is_proposal, self.setting) = (is_obvious, Some(title.into()));
+        self
+    }
+
+    /// What Enter alone enters: a text, or the label of a choice.
+    pub(super) fn default_input(&self) -> Option<String> {
+        match &self.kind {
+            Kind::Choose { choices, default } => Some(choices.get(*default)?.label.clone()),
+            Kind::Text { default, .. } => default.clone(),
+            Kind::Secret { .. } => None,
+        }
+    }
+
+    pub(super) fn with_default(mut self, input: &str) -> Self {
+        match &mut self.kind {
+            Kind::Choose { choices, default } => {
+                *default = choices.iter().position(|choice| choice.label == input).unwrap_or(*default);
+            }
+            Kind::Text { default, .. } => *default = Some(input.to_owned()),
+            Kind::Secret { .. } => {}
+        }
+        self
+    }
+
+    /// The values that a text or the label of a choice sets; `None` if the question refuses that input.
+    pub(super) fn values_of(&self, input: &str) -> Option<Values> {
+        match &self.kind {
+            Kind::Choose { choices, .. } => match &choices.iter().find(|choice| choice.label == input)?.take {
+                ChoiceEffect::Values(values) => Some(values.clone()),
+                ChoiceEffect::Disabled(_) => None,
+            },
+            Kind::Text { check, .. } | Kind::Secret { check } => check(input).ok(),
+        }
+    }
 }
 
 /// The user's reply.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reply {
-    /// The values that the answer sets.
-    Values(Values),
+    Answer {
+        /// The typed text, or the label of the choice.
+        input: String,
+        /// The values that the answer sets.
+        values: Values,
+    },
     /// Go back to the previous question.
     Back,
 }
@@ -156,6 +211,6 @@ pub enum Reply {
 impl Reply {
     /// Whether the answer set a note to this value.
     pub fn sets_note_to(&self, word: &str) -> bool {
-        matches!(self, Reply::Values(values) if values.iter().any(|(path, value)| path.starts_with('@') && value == word))
+        matches!(self, Reply::Answer { values, .. } if values.iter().any(|(path, value)| path.starts_with('@') && value == word))
     }
 }

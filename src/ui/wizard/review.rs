@@ -61,6 +61,7 @@ impl Review {
             let text = format!("{} ({}). Next: {}", finding.sentence(), finding.name, finding.next);
             if finding.error { refusals.push(text) } else { warnings.push(text) }
         }
+        warnings.extend(kept_leases(&answers.nodes, &survey.facts));
         for (index, action) in actions.iter().enumerate() {
             for (at, state) in looked.states(index, action, &memory) {
                 let State::Refused(refusal) = state else { continue };
@@ -73,8 +74,8 @@ impl Review {
         Ok(Self { survey, plan, looked, memory, measured, refusals, warnings, told })
     }
 
-    /// The summary as lines of text.
-    pub fn lines(&self, setup: &Setup, width: usize, style: Style) -> Vec<String> {
+    /// The summary as lines of text. `settings` are the lines about what the wizard has proposed.
+    pub fn lines(&self, setup: &Setup, settings: &[String], width: usize, style: Style) -> Vec<String> {
         let mut lines = Vec::new();
         lines.extend(heading(&format!("The pair {}", setup.answers.cluster), style));
         lines.extend(picture(&self.sides(setup), &wires(setup, &self.survey.facts), width, style));
@@ -88,6 +89,7 @@ impl Review {
         for text in self.times(setup) {
             lines.extend(style.wrap(Tone::Plain, &text, 1, 2, width));
         }
+        lines.extend_from_slice(settings);
         lines.extend(heading("What will be destroyed", style));
         let lost = self.destroyed_data(setup);
         if lost.is_empty() {
@@ -228,6 +230,23 @@ impl Review {
     }
 }
 
+/// A warning for each leased address that becomes static: only the user can keep the DHCP server from giving it away.
+fn kept_leases(nodes: &[NodeAnswers; 2], facts: &[Facts; 2]) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (node, facts) in nodes.iter().zip(facts) {
+        for address in node.interfaces.iter().map(|it| it.address) {
+            if let Some(link) = facts.link(address).filter(|link| link.dhcp) {
+                warnings.push(format!(
+                    "{} keeps its leased address {address}, which the DHCP server may later give to another machine. Next: \
+                     reserve it there for {}, or change the setting to an address outside the server's range",
+                    node.name, link.mac
+                ));
+            }
+        }
+    }
+    warnings
+}
+
 /// How long the first copy takes, as a sentence. `rate` in bytes per second; 0 if unknown.
 fn sync_time(size: u64, rate: u64) -> String {
     let size_words = bytes(size);
@@ -329,7 +348,7 @@ mod tests {
         disk.parts[0].content = Content { kind: "ext4".to_owned(), label: "data".to_owned() };
         let (setup, review) = review(answers, facts);
 
-        let text = review.lines(&setup, 79, PLAIN).join("\n");
+        let text = review.lines(&setup, &[], 79, PLAIN).join("\n");
         let parts = ["The pair pair", "What will be done", "How long it takes", "What will be destroyed", "Warnings"];
         let global_options =
             parts.map(|part| text.find(&format!("-- {part}")).unwrap_or_else(|| panic!("{part}:\n{text}")));
@@ -362,7 +381,7 @@ mod tests {
 
         let colour = Style { colour: true, unicode: true };
         let red = colour.paint(Tone::Bad, "x").split('x').next().map(str::to_owned).expect("a colour");
-        let lines = review.lines(&setup, 79, colour);
+        let lines = review.lines(&setup, &[], 79, colour);
         let loss = lines.iter().find(|line| line.contains("S1SERIAL")).expect("what is lost");
         assert!(loss.contains(&red), "{loss:?}");
     }
@@ -371,7 +390,7 @@ mod tests {
     fn the_summary_fits_every_terminal() {
         let (setup, review) = review(samples::answers(), samples::facts());
         for width in [39, 59, 79, 99] {
-            let lines = review.lines(&setup, width, PLAIN);
+            let lines = review.lines(&setup, &[], width, PLAIN);
             assert!(lines.iter().any(|line| line.contains("Nothing: the selected")), "{}", lines.join("\n"));
             for line in &lines {
                 assert!(

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::QuestionContext;
-use super::question::{Check, Kind, Question};
+use super::question::{Check, Kind, Question, Values};
 use crate::answers::load::value;
 
 /// The draft note that records where secrets are stored: `file`, `env` or `clear`. Without the note, each secret gets a
@@ -20,6 +20,22 @@ pub(crate) struct Secret {
 }
 
 impl Secret {
+    fn file_name(&self, known: &QuestionContext<'_>) -> String {
+        format!("{}.{}", known.draft.get("cluster").unwrap_or_default(), self.file)
+    }
+
+    /// The values that copy another secret, given as it is written in the answers. A typed secret gets a file of its
+    /// own, so that the two can be changed separately later.
+    pub(super) fn same_as(self, known: &QuestionContext<'_>, other: &str) -> Values {
+        let name = self.file_name(known);
+        match other.strip_prefix("file:").and_then(|file| known.draft.files.get(file)) {
+            Some(typed) => {
+                vec![(self.key, format!("file:{name}")), (format!("@secret:{name}"), typed.reveal().to_owned())]
+            }
+            None => vec![(self.key, other.to_owned())],
+        }
+    }
+
     /// Builds the question. `check` validates the secret's value, even if the value comes from the environment.
     pub(crate) fn question(
         self,
@@ -28,10 +44,11 @@ impl Secret {
         text: String,
         check: impl Fn(&str) -> Result<(), String> + Send + Sync + 'static,
     ) -> Question {
-        let Self { key, file, variable } = self;
+        let name = self.file_name(known);
+        let Self { key, variable, .. } = self;
         let keep = known.draft.get(SECRET_STORAGE).unwrap_or_default();
         if keep == "env" {
-            let text = format!("{text}: name of the environment variable");
+            let (id, text) = (format!("env of {key}"), format!("{text}: name of the environment variable"));
             let check = move |typed: &str| {
                 let Some(secret) = std::env::var(typed).ok().filter(|value| !value.is_empty()) else {
                     return Err(format!(
@@ -41,9 +58,9 @@ impl Secret {
                 };
                 check(&secret).map(|()| vec![(key.clone(), format!("env:{typed}"))])
             };
-            return Question::checked(format!("env of {text}"), part, text, Some(variable), check);
+            return Question::checked(id, part, text, Some(variable), check);
         }
-        let (id, name) = (key.clone(), format!("{}.{file}", known.draft.get("cluster").unwrap_or_default()));
+        let id = key.clone();
         let check: Check = Arc::new(move |typed: &str| {
             check(typed)?;
             if keep != "clear" {

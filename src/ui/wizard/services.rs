@@ -1,7 +1,7 @@
 //! The last questions, about the services around the VMs: the web page, and the parts that the features' questions share.
 
 use super::QuestionContext;
-use super::question::{Choice, Question};
+use super::question::{Choice, Question, Values};
 use super::secret::Secret;
 use crate::answers::load::value;
 
@@ -12,15 +12,23 @@ pub(crate) fn is_due(known: &QuestionContext<'_>) -> bool {
     known.new || known.is_half_written && known.installed.is_none()
 }
 
-/// Asks about a section that the answers lack. The first choice is the default, so the user has to opt out explicitly.
-pub(crate) fn choose(
+/// Asks for the main value of a section that the answers lack, or for `none`. There is no default, so the user has to
+/// opt out explicitly. The note `@SECTION` gets the typed text.
+pub(crate) fn value_or_none(
     known: &QuestionContext<'_>,
-    note: &'static str,
+    section: &str,
     text: &str,
-    choices: [(&str, &str); 3],
+    check: impl Fn(&str) -> Result<Values, String> + Send + Sync + 'static,
 ) -> Option<Question> {
-    let choices = choices.map(|(label, value)| Choice::value(label, note, value)).to_vec();
-    (!known.draft.has(note.trim_start_matches('@'))).then(|| Question::choose(note, PART, text, choices))
+    let note = format!("@{section}");
+    let id = note.clone();
+    let check = move |typed: &str| {
+        if typed.eq_ignore_ascii_case("none") {
+            return Ok(vec![(note.clone(), "none".to_owned())]);
+        }
+        Ok([check(typed)?, vec![(note.clone(), typed.to_owned())]].concat())
+    };
+    (!known.draft.has(section)).then(|| Question::checked(id, PART, text, None, check))
 }
 
 /// Asks for a secret of the step `step`. If `starts` is not empty, the secret has to begin with one of its items.
@@ -45,11 +53,12 @@ pub(crate) fn secret(
 
 pub(super) fn web(known: &QuestionContext<'_>) -> Option<Question> {
     let choices = vec![
-        Choice::value("no, or not for now", "@web", "none"),
         Choice::value("yes, over HTTPS, with logins", "web.port", "443"),
+        Choice::value("no, or not for now", "@web", "none"),
     ];
     let question =
-        Question::choose("@web", "Web page", "Should both machines serve a web page for your team?", choices);
+        Question::choose("@web", "Web page", "Should both machines serve a web page for your team?", choices)
+            .proposed("Web page");
     (known.new && !known.draft.has("@web") && !known.draft.has("web.port"))
         .then(|| question.because(known.step("web", "web")))
 }

@@ -107,7 +107,7 @@ impl Terminal {
         self.erase(rows(&lines, terminal::size().1))
     }
 
-    /// The result of pressing Enter with the current input: the values and the text to show for them, or an error
+    /// The result of pressing Enter with the current input: the values and the input that gave them, or an error
     /// message.
     fn parse_entry(question: &Question, entry: &Entry) -> Result<(Values, String), String> {
         match &question.kind {
@@ -131,7 +131,7 @@ impl Terminal {
                 if entry.text.is_empty() {
                     return Err("Type it; your input is not shown.".to_owned());
                 }
-                check(&entry.text).map(|values| (values, MASK.to_owned()))
+                check(&entry.text).map(|values| (values, entry.text.clone()))
             }
         }
     }
@@ -161,12 +161,12 @@ impl Asker for Terminal {
                 End::Enter if secret && entry.text == "?" => self.explain(question)?,
                 End::Enter => {
                     match Self::parse_entry(question, &entry).and_then(|taken| judge(&taken.0).map(|()| taken)) {
-                        Ok((values, shown)) => {
+                        Ok((values, input)) => {
                             let mut lines = if new { heading(question.part, self.style).to_vec() } else { Vec::new() };
-                            lines.push(answered(question, &shown, size.1, self.style));
+                            lines.push(answered(question, if secret { MASK } else { &input }, size.1, self.style));
                             self.print(&lines)?;
                             self.tail.push((lines, std::mem::replace(&mut self.part, question.part)));
-                            return Ok(Reply::Values(values));
+                            return Ok(Reply::Answer { input, values });
                         }
                         Err(wrong) => entry.wrong = Some(wrong),
                     }

@@ -2,12 +2,15 @@
 #![allow(clippy::unwrap_used)]
 
 mod design;
+mod fakes;
 mod fresh;
 mod logins;
+mod proposals;
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
 
+use self::fakes::{FakeMachines, KEY, PUBLIC, fake_machines};
 use super::asker::Interrupted;
 use super::question::{ChoiceEffect, Values};
 use super::*;
@@ -37,9 +40,8 @@ enum Act {
 /// The answer to a question that the script does not cover: Enter, but no alerts, no backups and no witness.
 fn usual(id: &str) -> Act {
     match id {
-        "@alerts" | "@backup" => Say("no "),
-        "@second_method" => Say("nothing"),
-        "@only_bmcs" => Say("accept"),
+        "@alerts" | "@backup" => Say("none"),
+        "@second_method" => Say("accept"),
         _ => Enter,
     }
 }
@@ -48,41 +50,42 @@ fn usual(id: &str) -> Act {
 struct ScriptedUser {
     script: VecDeque<(&'static str, Act)>,
     asked: Vec<String>,
+    /// The asked questions at which Enter alone is no answer.
+    without_default: Vec<String>,
     said: Vec<String>,
 }
 
 impl ScriptedUser {
     fn new(script: &[(&'static str, Act)]) -> Self {
-        Self { script: script.iter().cloned().collect(), asked: Vec::new(), said: Vec::new() }
+        Self {
+            script: script.iter().cloned().collect(),
+            asked: Vec::new(),
+            without_default: Vec::new(),
+            said: Vec::new(),
+        }
     }
 
-    fn values(question: &Question, typed: Option<&str>) -> Result<Values, String> {
+    fn answer(question: &Question, typed: Option<&str>) -> Result<(String, Values), String> {
+        let input = typed.map(str::to_owned).or_else(|| question.default_input());
+        let input = input.unwrap_or_else(|| panic!("{} has no default", question.id));
         match &question.kind {
-            Kind::Choose { choices, default } => {
-                let choice = match typed {
-                    None => &choices[*default],
-                    Some(word) => choices
-                        .iter()
-                        .find(|choice| choice.label.contains(word))
-                        .unwrap_or_else(|| panic!("no {word} among {choices:?}")),
-                };
+            Kind::Choose { choices, .. } => {
+                let choice = choices.iter().find(|choice| choice.label.contains(&input));
+                let choice = choice.unwrap_or_else(|| panic!("no {input} among {choices:?}"));
                 match &choice.take {
-                    ChoiceEffect::Values(values) => Ok(values.clone()),
+                    ChoiceEffect::Values(values) => Ok((choice.label.clone(), values.clone())),
                     ChoiceEffect::Disabled(why) => Err(why.clone()),
                 }
             }
-            Kind::Text { default, check } => {
-                let text = typed.map(str::to_owned).or_else(|| default.clone());
-                check(&text.unwrap_or_else(|| panic!("{} has no default", question.id)))
-            }
-            Kind::Secret { check } => check(typed.unwrap()),
+            Kind::Text { check, .. } | Kind::Secret { check } => check(&input).map(|values| (input, values)),
         }
     }
 }
 
 impl Asker for ScriptedUser {
     fn ask(&mut self, question: &Question, judge: &dyn Fn(&Values) -> Result<(), String>) -> anyhow::Result<Reply> {
-        self.asked.push(question.id.clone());
+        self.asked.extend(Some(question.id.clone()).filter(|id| id != "@setting"));
+        self.without_default.extend(question.default_input().is_none().then(|| question.id.clone()));
         assert!(!question.why.is_empty(), "{} has no reason", question.id);
         loop {
             let act = match self.script.front() {
@@ -92,12 +95,12 @@ impl Asker for ScriptedUser {
             let given = match act {
                 Act::Esc => return Ok(Reply::Back),
                 Act::CtrlC => return Err(Interrupted.into()),
-                Act::Say(word) | Act::Wrong(word, _) => Self::values(question, Some(word)),
-                Act::Enter => Self::values(question, None),
+                Act::Say(word) | Act::Wrong(word, _) => Self::answer(question, Some(word)),
+                Act::Enter => Self::answer(question, None),
             };
-            match (given.and_then(|values| judge(&values).map(|()| values)), act) {
+            match (given.and_then(|answer| judge(&answer.1).map(|()| answer)), act) {
                 (Ok(_), Act::Wrong(word, _)) => panic!("{word} was taken at {}", question.id),
-                (Ok(values), _) => return Ok(Reply::Values(values)),
+                (Ok((input, values)), _) => return Ok(Reply::Answer { input, values }),
                 (Err(why), Act::Wrong(_, part)) => assert!(why.contains(part), "{}: {why}", question.id),
                 (Err(why), act) => panic!("{} {act:?}: {why}", question.id),
             }
@@ -121,159 +124,33 @@ impl Asker for ScriptedUser {
     }
 }
 
-struct FakeMachines {
-    facts: [Facts; 2],
-    strange: bool,
-    sudo: bool,
-    lets_in: bool,
-    surveys: usize,
-    copied: Vec<String>,
-    bmc: machines::Protocol,
-    trusts_bmcs: bool,
-    design: Option<Design>,
-    /// What each search for cables finds.
-    cables: VecDeque<Vec<Cable>>,
-    /// Fingerprints of the accepted host keys.
-    kept: Vec<String>,
-}
-
-const KEY: &str = "SHA256:9w0vY0cZf0v4yU5cN1xqk5Y0D1lq3m2u8a7s6d5f4g3";
-
-impl Machines for FakeMachines {
-    fn check_host_key(&mut self, reach: &Connection) -> Result<KeyStatus, TransportError> {
-        if let Connection::Ssh { host, .. } = reach
-            && host == "nobody"
-        {
-            return Err(TransportError::Unreachable("no SSH server at nobody".to_owned()));
-        }
-        let key =
-            HostKey { kind: "ssh-ed25519".to_owned(), fingerprint: KEY.to_owned(), line: String::new(), marker: None };
-        // A second key, which nobody compares.
-        let other = HostKey { kind: "ssh-rsa".to_owned(), fingerprint: "SHA256:other".to_owned(), ..key.clone() };
-        Ok(if self.strange { KeyStatus::Unknown(vec![key, other]) } else { KeyStatus::Known })
-    }
-
-    fn accept(&mut self, _: &Connection, key: &HostKey) -> Result<(), TransportError> {
-        self.kept.push(key.fingerprint.clone());
-        Ok(())
-    }
-
-    fn log_in(&mut self, reach: &Connection) -> Result<Output, TransportError> {
-        if !self.lets_in {
-            return Err(TransportError::Auth("Permission denied (publickey)".to_owned()));
-        }
-        if !self.sudo && !reach.to_string().starts_with("root@") {
-            // The wording of the real transport: src/node/wrap.rs.
-            return Err(TransportError::Sudo("sudo: a password is required".to_owned()));
-        }
-        Ok(Output::default())
-    }
-
-    fn lacks_key(&self, _: &Connection) -> bool {
-        false
-    }
-
-    fn copy_key(&mut self, reach: &Connection, to: machines::Account) -> anyhow::Result<()> {
-        self.lets_in = true;
-        self.copied.push(format!("{reach} {to:?}"));
-        Ok(())
-    }
-
-    fn probe_bmc(&mut self, _: &Connection, _: &str) -> machines::Protocol {
-        self.bmc
-    }
-
-    fn bmc_fingerprint(&mut self, _: &Connection, address: &str) -> Option<String> {
-        (!self.trusts_bmcs).then(|| address[address.len() - 1..].repeat(64))
-    }
-
-    fn design(&mut self, _: &Connection) -> Option<Design> {
-        self.design
-    }
-
-    fn find_cables(&mut self, _: [&Connection; 2], _: &[Vec<String>; 2]) -> Result<Vec<Cable>, TransportError> {
-        Ok(self.cables.pop_front().unwrap())
-    }
-
-    fn survey(&mut self, _: [&Connection; 2]) -> Result<[Facts; 2], (usize, String)> {
-        self.surveys += 1;
-        Ok(self.facts.clone())
-    }
-
-    fn review(&mut self, _: &Setup, _: [Facts; 2]) -> anyhow::Result<review::Review> {
-        anyhow::bail!("this test only asks the questions")
-    }
-}
-
-fn facts(name: &str, last: u8) -> Facts {
-    let link = |name: &str, net: u8, default_route| Link {
-        name: name.to_owned(),
-        megabits: Some(1000),
-        addresses: vec![Address { address: std::net::Ipv4Addr::new(10, net, 0, last), prefix: 24 }],
-        default_route,
-        ..Link::default()
-    };
-    let part = |number: u32, kind: &str, uses: &[&str]| DiskPartition {
-        path: format!("/dev/sda{number}"),
-        number,
-        bytes: 100 << 30,
-        content: Content { kind: kind.to_owned(), label: "data".to_owned() },
-        uses: uses.iter().map(|word| (*word).to_owned()).collect(),
-        ..DiskPartition::default()
-    };
-    Facts {
-        hostname: name.to_owned(),
-        links: vec![link("eth0", 1, true), link("eth1", 2, false)],
-        disks: vec![Disk {
-            name: "sda".to_owned(),
-            bytes: 500 << 30,
-            serial: format!("S{last}"),
-            table: "gpt".to_owned(),
-            parts: vec![part(1, "ext4", &["mounted on /"]), part(2, "ext4", &[])],
-            gaps: vec![Gap { start: 200 << 30, bytes: 300 << 30, last: true }],
-            ..Disk::default()
-        }],
-        ..Facts::default()
-    }
-}
-
-fn fake_machines() -> FakeMachines {
-    FakeMachines {
-        facts: [facts("left", 1), facts("right", 2)],
-        strange: false,
-        sudo: true,
-        lets_in: true,
-        surveys: 0,
-        copied: Vec::new(),
-        bmc: machines::Protocol::Ipmi,
-        trusts_bmcs: false,
-        design: None,
-        cables: VecDeque::new(),
-        kept: Vec::new(),
-    }
-}
-
-/// Runs the wizard and returns the draft.
+/// Runs the wizard, with the menu of settings at its end, and returns the draft.
 fn run(text: &str, toys: &mut FakeMachines, person: &mut ScriptedUser) -> anyhow::Result<Draft> {
     let catalog = Catalog::load(None).unwrap();
     let mut wizard = Wizard::new(person, toys, &catalog, false, Draft::new(text, PathBuf::from("/nowhere")));
     wizard.ask()?;
+    while wizard.choose_setting()? {
+        wizard.ask()?;
+    }
     Ok(wizard.draft)
 }
 
 use Act::{CtrlC, Enter, Esc, Say, Wrong};
 
 const BOTH: [(&str, Act); 2] = [("nodes[0].ssh", Say("root@a")), ("nodes[1].ssh", Say("root@b"))];
-const IPMI: [(&str, Act); 8] = [
-    ("fencing.left.address", Say("10.9.0.1")),
-    ("fencing.left.user", Say("admin")),
-    ("fencing.left.password", Say("geheim")),
-    ("fencing.right.address", Say("10.9.0.2")),
-    ("fencing.right.user", Enter),
-    ("fencing.right.password", Say("geheim2")),
-    ("vms[0].name", Enter),
-    ("vms[0].image", Say("demo guest")),
+const IPMI: [(&str, Act); 3] = [
+    ("@bmc", Say("10.9.0.1 10.9.0.2")),
+    ("fencing.node1.user", Say("admin")),
+    ("fencing.node1.password", Say("geheim")),
 ];
+const NO_BMC: (&str, Act) = ("@bmc", Say("none"));
+/// The question for the environment variable with the BMCs' password.
+const ENV: &str = "env of fencing.node1.password";
+
+/// Selects a setting in the review's menu.
+fn change(title: &'static str) -> (&'static str, Act) {
+    ("@setting", Say(title))
+}
 
 fn script(parts: &[&[(&'static str, Act)]]) -> ScriptedUser {
     ScriptedUser::new(&parts.concat())
@@ -299,36 +176,36 @@ fn few_questions_lead_to_answers_that_the_loader_accepts() {
     let FencingMethod::Ipmi { nodes } = draft.resolved().unwrap().answers.fencing.method else { panic!() };
     assert_eq!(nodes[0].password.reveal(), "geheim");
     assert_eq!(answers.storage.layout, Layout::DrbdPerVm);
-    assert_eq!((answers.timing, person.asked.len()), (Timing::Fast, 35), "{:?}", person.asked);
+    assert_eq!(answers.timing, Timing::Fast);
 }
 
 #[test]
 fn the_wizard_proposes_watchdogs_after_the_bmcs_and_going_without_takes_a_word() {
     let second = [
-        ("@second_method", Say("nothing")),
-        ("@only_bmcs", Wrong("yes", "Type the word accept")),
-        ("@only_bmcs", Esc),
-        ("@second_method", Enter),
-        ("witness.ssh", Say("root@nas:2222")),
+        ("@second_method", Wrong("none", "or the word accept")),
+        ("@second_method", Say("root@nobody")),
+        ("@second_method", Say("root@nas:2222")),
     ];
-    let draft = run("", &mut fake_machines(), &mut script(&[&BOTH, &IPMI[..6], &second, &IPMI[6..]])).unwrap();
+    let draft = run("", &mut fake_machines(), &mut script(&[&BOTH, &IPMI, &second])).unwrap();
     let answers = draft.resolved().unwrap().answers;
     let [FencingMethod::Ipmi { nodes }, FencingMethod::Watchdog { .. }] = answers.fencing.method.individual_methods()
     else {
         panic!("{}", draft.text())
     };
-    assert_eq!((nodes[1].password.reveal(), answers.witness.unwrap().address.as_str()), ("geheim2", "nas"));
+    assert_eq!((nodes[1].password.reveal(), answers.witness.unwrap().address.as_str()), ("geheim", "nas"));
 }
 
 #[test]
 fn machines_without_a_bmc_get_a_witness_and_xen_is_patient() {
     let witness = [
+        NO_BMC,
         ("fencing.method", Say("no BMC")),
         ("witness.ssh", Say("root@nobody")),
         ("witness.ssh", Say("root@third")),
+        change("Hypervisor"),
         ("hypervisor.kind", Say("Xen")),
     ];
-    let mut person = script(&[&BOTH, &witness, &IPMI[6..]]);
+    let mut person = script(&[&BOTH, &witness]);
     let answers = run("", &mut fake_machines(), &mut person).unwrap().load().unwrap().answers;
     assert_eq!((answers.fencing.method.watchdog(), answers.timing), (Some("/dev/watchdog"), Timing::Patient));
     assert_eq!(answers.witness.unwrap().address, "third");
@@ -336,17 +213,21 @@ fn machines_without_a_bmc_get_a_witness_and_xen_is_patient() {
 
 #[test]
 fn the_proposals_lead_to_a_bridge_and_a_vm_to_log_in_to() {
-    const PUBLIC: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@desk";
     let login = [
+        change("Image of vm01"),
         ("vms[0].from", Wrong("/no/such/image", "there is no file")),
+        ("vms[0].from", Say("https://example.org/cloud.img")),
         ("vms[0].sha256", Wrong("abc", "not a SHA-256")),
+        change("SSH key for vm01"),
         ("vms[0].cloud_init.ssh_keys", Wrong("-----BEGIN OPENSSH PRIVATE KEY-----", "a private key")),
         ("vms[0].cloud_init.ssh_keys", Say(PUBLIC)),
+        change("Address of vm01"),
         ("vms[0].cloud_init.address", Wrong("10.1.0.2/24", "one of the two machines")),
         ("vms[0].cloud_init.address", Say("10.1.0.50/24")),
+        change("Gateway of vm01"),
         ("vms[0].cloud_init.gateway", Wrong("10.7.0.1", "in the network of")),
     ];
-    let (mut person, mut toys) = (script(&[&BOTH, &IPMI[..7], &login]), fake_machines());
+    let (mut person, mut toys) = (script(&[&BOTH, &IPMI, &login]), fake_machines());
     toys.facts[0].links[0].gateway = Some([10, 1, 0, 254].into());
     let answers = run("", &mut toys, &mut person).unwrap().load().unwrap().answers;
     assert!(person.script.is_empty(), "not reached: {:?}", person.script);
@@ -400,23 +281,34 @@ fn wrong_answers_are_refused_at_their_question() {
         ("nodes[0].ssh", Say("root@a")),
         ("nodes[1].ssh", Wrong("root@a", "same machine as the first")),
         ("nodes[1].ssh", Say("root@b")),
-        ("cluster", Wrong("My Pair", "not a cluster name")),
         ("nodes[0].device", Wrong("sda1", "mounted on /")),
         ("nodes[0].device", Say("sda2")),
-        ("nodes[0].erase", Wrong("yes", "does not name this disk; it is S1")),
-        ("nodes[0].erase", Say("S1")),
+        ("nodes[0].erase /dev/sda2", Wrong("yes", "does not name this disk; it is S1")),
+        ("nodes[0].erase /dev/sda2", Say("S1")),
         ("nodes[1].device", Say("free space")),
-        ("storage.create", Wrong("10X", "no unit")),
-        ("storage.create", Say("200G")),
+        ("@bmc", Wrong("a b c", "Type two addresses")),
+        NO_BMC,
         ("fencing.method", Say("SSH")),
         ("fencing.accept_unsafe", Wrong("ok", "Type the word unsafe")),
         ("fencing.accept_unsafe", Say("unsafe")),
+        ("@alerts", Wrong("https://example.org/token", "is a secret")),
+        ("@alerts", Wrong("no", "")),
+        ("@backup", Wrong("no", "")),
+        change("Name of the pair"),
+        ("cluster", Wrong("My Pair", "not a cluster name")),
+        change("Size of the partition"),
+        ("storage.create", Wrong("10X", "no unit")),
+        ("storage.create", Say("200G")),
+        change("Name of VM 1"),
         ("vms[0].name", Wrong("left", "name of a node")),
         ("vms[0].name", Say("web")),
+        change("Source of web"),
         ("vms[0].image", Say("existing guest")),
         ("vms[0].from", Wrong("images/x", "does not say where the file is")),
         ("vms[0].from", Say("left:/srv/x.img")),
+        change("Memory"),
         ("vms[0].memory", Wrong("1", "has no unit")),
+        change("Virtual CPUs"),
         ("vms[0].vcpus", Wrong("0", "not a number of CPUs")),
     ];
     let mut person = ScriptedUser::new(wrong);
@@ -454,40 +346,36 @@ fn strangers_are_shown_and_the_question_stays_when_they_are_refused() {
 fn a_machine_without_hardware_virtualization_is_offered_emulation() {
     let mut machines = fake_machines();
     machines.facts[1].cpu.flags.insert("sse2".to_owned());
-    let mut person = script(&[&BOTH, &IPMI[..6], &[("hypervisor.kind", Say("Emulation"))], &IPMI[6..]]);
+    let mut person = script(&[&BOTH, &IPMI, &[("hypervisor.kind", Say("Emulation"))]]);
     assert_eq!(run("", &mut machines, &mut person).unwrap().get("hypervisor.accelerator").as_deref(), Some("tcg"));
 }
 
 #[test]
 fn a_secret_is_never_typed_where_it_is_visible() {
     let agent: &[(&'static str, Act)] = &[
-        ("fencing.method", Say("another fence agent")),
+        NO_BMC,
+        ("fencing.method", Say("a fence agent")),
         ("fencing.agent", Wrong("apc", "fence_")),
         ("fencing.agent", Say("fence_apc_snmp")),
-        ("fencing.left", Wrong("ip", "is not a parameter")),
-        ("fencing.left", Wrong("ip=10.9.0.1 passwd=geheim", "What you type here is visible")),
-        ("fencing.left", Wrong("ip=10.9.0.1 psk=geheim", "psk may be a secret")),
-        ("fencing.left", Say("ip=10.9.0.1 plug=1 passwd=env:NAME")),
-        ("fencing.right", Say("ip=10.9.0.1 plug=2 passwd=file:/x ssh_key_file=/root/key")),
+        ("fencing.node1", Wrong("ip", "is not a parameter")),
+        ("fencing.node1", Wrong("ip=10.9.0.1 passwd=geheim", "What you type here is visible")),
+        ("fencing.node1", Wrong("ip=10.9.0.1 psk=geheim", "psk may be a secret")),
+        ("fencing.node1", Say("ip=10.9.0.1 plug=1 passwd=env:NAME")),
+        ("fencing.node2", Say("ip=10.9.0.1 plug=2 passwd=file:/x ssh_key_file=/root/key")),
     ];
-    let mut person = script(&[&BOTH, agent, &IPMI[6..]]);
+    let mut person = script(&[&BOTH, agent]);
     let draft = run("", &mut fake_machines(), &mut person).unwrap();
     assert!(person.script.is_empty(), "not reached: {:?}", person.script);
     assert_eq!(draft.get("fencing.left.passwd").as_deref(), Some("env:NAME"));
     assert_eq!(draft.get("fencing.right.ssh_key_file").as_deref(), Some("/root/key"));
 
-    let left = "env of Password for the BMC of left: name of the environment variable";
-    let right = "env of Password for the BMC of right: name of the environment variable";
-    let env: &[(&'static str, Act)] = &[
-        ("fencing.left.address", Say("10.9.0.1")),
-        ("fencing.left.user", Say("admin")),
+    let env = [
+        change("Passwords"),
         ("@keep", Say("environment")),
-        (left, Wrong("HAPAIR_NO_SUCH_NAME", "is not set here")),
-        (left, Say("PATH")),
-        ("fencing.right.address", Say("10.9.0.2")),
-        (right, Say("PATH")),
+        (ENV, Wrong("HAPAIR_NO_SUCH_NAME", "is not set here")),
+        (ENV, Say("PATH")),
     ];
-    let mut person = script(&[&BOTH, env, &IPMI[6..]]);
+    let mut person = script(&[&BOTH, &IPMI, &env]);
     let draft = run("", &mut fake_machines(), &mut person).unwrap();
     assert!(person.script.is_empty(), "not reached: {:?}", person.script);
     assert_eq!(draft.get("fencing.right.password").as_deref(), Some("env:PATH"));

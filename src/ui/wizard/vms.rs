@@ -18,7 +18,8 @@ pub(super) fn hypervisor(known: &QuestionContext<'_>) -> Option<Question> {
         let facts = &known.facts[*n];
         !known.lab && !facts.dom0 && !facts.cpu.flags.is_empty() && !facts.cpu.virtualizes()
     };
-    if let Some(n) = (0..2).find(is_unable) {
+    let unable = (0..2).find(is_unable);
+    if let Some(n) = unable {
         choices[0].label = format!("KVM, once you have enabled VT-x or AMD-V in the firmware of {}", known.name(n));
         let values =
             [(KEY, "kvm"), ("hypervisor.accelerator", "tcg")].map(|(key, value)| (key.to_owned(), value.to_owned()));
@@ -31,11 +32,13 @@ pub(super) fn hypervisor(known: &QuestionContext<'_>) -> Option<Question> {
         );
     }
     (!known.draft.has(KEY)).then(|| {
-        if design::rules_out_default(known, KEY) {
+        let needs_xen = design::rules_out_default(known, KEY);
+        if needs_xen {
             // Move Xen to the front, which makes it the default.
             choices.rotate_right(1);
         }
         Question::choose(KEY, PART, "Which hypervisor runs the virtual machines?", choices)
+            .proposed_if(unable.is_none() && !needs_xen, "Hypervisor")
             .because(known.step("xen", KEY))
     })
 }
@@ -71,12 +74,16 @@ pub(super) fn vms(known: &QuestionContext<'_>) -> Option<Question> {
             ],
         ),
     };
-    Some(Question::choose("@vms", PART, text, choices).because(known.step("vms", "vms")))
+    // Somebody who brings a file has probably left the VMs out for a reason.
+    let question = Question::choose(format!("@vms:{count}"), PART, text, choices)
+        .proposed_if(known.new || count > 0, if count == 0 { "First VM" } else { "Another VM" });
+    Some(question.because(known.step("vms", "vms")))
 }
 
 fn name(known: &QuestionContext<'_>, count: usize) -> Question {
     let default = format!("vm{:02}", count + 1);
     Question::text(format!("vms[{count}].name"), PART, "Name of the virtual machine", Some(default))
+        .proposed_if(count == 0 && known.new, format!("Name of VM {}", count + 1))
         .because(known.step("vms", "vms[].name"))
 }
 
@@ -101,11 +108,13 @@ fn next_vm_question(known: &QuestionContext<'_>, n: usize) -> Option<Question> {
     for (key, what, default) in [
         ("memory", "Memory", memory),
         ("vcpus", "Virtual CPUs", if demo { "1" } else { "2" }),
-        ("disk", "Size of the disk", disk),
+        ("disk", "Disk size", disk),
     ] {
         if made && missing(key) {
             let text = format!("{what} of {name}");
-            return Some(Question::text(of(key), PART, text, Some(default.to_owned())).because(why(key)));
+            return Some(
+                Question::text(of(key), PART, &text, Some(default.to_owned())).proposed(text).because(why(key)),
+            );
         }
     }
     if made && missing("bridge") {
@@ -114,9 +123,11 @@ fn next_vm_question(known: &QuestionContext<'_>, n: usize) -> Option<Question> {
         };
         let mut choices: Vec<Choice> = bridges::available(known).into_iter().map(choice).collect();
         if !choices.is_empty() {
+            let is_only = choices.len() == 1;
             choices.push(Choice::value("none", of("bridge"), "none"));
             let text = format!("Which bridge is {name} connected to?");
-            return Some(Question::choose(of("bridge"), PART, text, choices).because(why("bridge")));
+            let question = Question::choose(of("bridge"), PART, text, choices).because(why("bridge"));
+            return Some(question.proposed_if(is_only, format!("Network of {name}")));
         }
     }
     if draft.get(&format!("@image:{n}")).as_deref() == Some("cloud")
@@ -133,7 +144,11 @@ fn next_vm_question(known: &QuestionContext<'_>, n: usize) -> Option<Question> {
         }
         choices.push(Choice::value("either, the cluster decides", format!("@prefer:{n}"), "either"));
         let text = format!("Where should {name} run when both machines are healthy?");
-        return Some(Question::choose(of("prefer"), PART, text, choices).because(why("prefer")));
+        return Some(
+            Question::choose(of("prefer"), PART, text, choices)
+                .proposed(format!("Node of {name}"))
+                .because(why("prefer")),
+        );
     }
     None
 }
@@ -159,15 +174,18 @@ fn source_question(known: &QuestionContext<'_>, n: usize, name: &str) -> Questio
             ];
             choices.push(Choice::value("the ISO of a Linux installer", note.as_str(), "iso"));
             let label = "a cloud image, which you log in to with your SSH key";
-            if bridges::available(known).is_empty() {
+            let has_bridge = !bridges::available(known).is_empty();
+            if !has_bridge {
                 choices.push(Choice::disabled(label, "it needs a bridge"));
             } else {
                 // A rehearsal's machines can't download images, so a cloud image is not the default there.
                 choices.insert(if known.lab { choices.len() } else { 0 }, Choice::value(label, note.as_str(), "cloud"));
             }
-            Question::choose(of("image"), PART, format!("What does {name} start from?"), choices).because(why("image"))
+            Question::choose(of("image"), PART, format!("What does {name} start from?"), choices)
+                .proposed_if(n == 0 && known.new && has_bridge, format!("Source of {name}"))
+                .because(why("image"))
         }
-        Some("cloud") => cloud::image(known, n),
+        Some("cloud") => cloud::image(known, n, name),
         Some("iso") => {
             let text = format!("Where is the ISO? A path on this machine, or {}:/path", known.name(0));
             let [iso, os, image] = ["iso[0]", "os", "image"].map(of);

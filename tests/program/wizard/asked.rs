@@ -6,7 +6,9 @@ use std::process::Command;
 
 use hapair::answers::load::{self, Secrets};
 
-use super::questions::{NOTHING, ODD_QUESTIONS, QUESTIONS, Question, ZZ, explain, help_marker, once_more};
+use super::questions::{
+    MENU, NOTHING, ODD_QUESTIONS, QUESTIONS, Question, SAVE, SETTINGS, ZZ, explain, help_marker, once_more,
+};
 use super::{toys, with_odd_toys, with_toys};
 use crate::screen::{CTRL_C, DOWN, ENTER, ESC, Screen};
 use crate::sshd;
@@ -60,7 +62,42 @@ fn every_question_takes_back_wrong_input_and_explains_itself() {
     assert_eq!(std::fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     let answers = load::file(&file, Secrets::Resolve).unwrap().answers;
     assert_eq!((answers.nodes[0].erase.as_deref(), answers.nodes[1].device.as_str()), (Some("S1"), "/dev/sda3"));
-    assert_eq!(answers.vms[0].name, "vm1");
+    assert_eq!(answers.vms[0].name, "vm01");
+}
+
+#[test]
+fn the_review_lists_the_proposals_and_changes_them() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut screen = with_toys(folder.path(), 24, 80);
+    for (question, _, _, right) in &QUESTIONS[..QUESTIONS.len() - 1] {
+        screen.wait(question);
+        screen.press(once_more(right));
+    }
+    screen.wait(SAVE);
+    screen.wait("yes, over HTTPS, with logins");
+    screen.press("change\r");
+    for (title, (question, wrong, told, right)) in SETTINGS {
+        // The first time, Esc leaves the setting as it is.
+        for is_cancelled in [true, false] {
+            screen.wait(MENU);
+            screen.press(&format!("{title}\r"));
+            screen.wait(question);
+            screen.press(wrong);
+            screen.wait(told);
+            screen.press("\x15");
+            screen.press(if is_cancelled { ESC } else { right });
+        }
+    }
+    screen.wait(MENU);
+    screen.press(ENTER);
+    screen.wait(SAVE);
+    screen.press(ENTER);
+    assert_eq!(screen.code(), 0);
+    screen.assert_as_before("at the end");
+    assert!(!screen.all().contains("geheim"), "a password was shown");
+    let answers = load::file(&folder.path().join("web.yaml"), Secrets::Resolve).unwrap().answers;
+    assert_eq!((answers.cluster.as_str(), answers.vms[0].name.as_str(), answers.web.is_some()), ("web", "vm1", false));
+    assert_eq!(answers.nodes[0].erase.as_deref(), Some("S1"));
 }
 
 #[test]
@@ -100,18 +137,26 @@ fn other_ways_of_fencing_are_asked_about_alike() {
     let ipmi =
         "fencing:\n  method: ipmi\n  left: { address: 10.9.0.1, user: u }\n  right: { address: 10.9.0.2, user: u }\n";
     let way = |keys: &'static str| -> Question { ("How can a machine that no longer responds", ZZ, NOTHING, keys) };
-    let unset = "is not set here";
+    let no_bmc = ("Addresses of the BMCs", "a b c\r", "Type two addresses", "none\r");
     let routes: [(&str, &[Question], &str); 3] = [
-        ("", &[way("SBD\r"), ("Path of the small shared disk", "sdb\r", "is not a device", "/dev/sdx\r")], "/dev/sdx"),
-        ("", &[way("SSH\r"), ("SSH can't stop a machine", "yes\r", "Type the word", "unsafe\r")], "accept_unsafe: ssh"),
+        (
+            "",
+            &[no_bmc, way("SBD\r"), ("Path of the small shared disk", "sdb\r", "is not a device", "/dev/sdx\r")],
+            "/dev/sdx",
+        ),
+        (
+            "",
+            &[no_bmc, way("SSH\r"), ("SSH can't stop a machine", "yes\r", "Type the word", "unsafe\r")],
+            "accept_unsafe: ssh",
+        ),
         (
             ipmi,
             &[
-                ("Where should the passwords be kept", ZZ, NOTHING, "in environment\r"),
-                ("BMC of left: name of the environment", "NOT_THERE\r", unset, "TERM\r"),
-                ("BMC of right: name of the environment", "NOT_THERE\r", unset, "TERM\r"),
+                ("Password for the BMC of left", "\r", "Type it", "one\r"),
+                ("Password for the BMC of right", "\r", "Type it", "two\r"),
+                (SAVE, ZZ, NOTHING, "\r"),
             ],
-            "env:TERM",
+            "file:web.right.password",
         ),
     ];
     for (given, questions, written) in routes {
@@ -123,8 +168,8 @@ fn other_ways_of_fencing_are_asked_about_alike() {
             let mut screen = with_toys(folder.path(), 40, 110);
             for (question, wrong, told, right) in &questions[..left_at.unwrap_or(questions.len())] {
                 screen.wait(question);
-                screen.press("?");
-                screen.wait("hapair explain");
+                screen.press(explain(question));
+                screen.wait(help_marker(question));
                 screen.press(wrong);
                 screen.wait(told);
                 screen.press("\x15");
@@ -138,7 +183,7 @@ fn other_ways_of_fencing_are_asked_about_alike() {
             screen.assert_as_before(written);
             let text = std::fs::read_to_string(&file).unwrap();
             assert_eq!(text.contains(written), left_at.is_none(), "{text}");
-            assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1, "{text}");
+            assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1 + text.matches("file:").count(), "{text}");
         }
     }
 }
@@ -155,13 +200,11 @@ fn a_half_written_file_is_completed_on_the_plainest_terminal() {
     std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o644)).unwrap();
     let mut screen = Screen::plain(toys(folder.path()), 24, 80);
     for (question, typed) in [
-        ("How are the disks", ""),
         ("Which device of left", ""),
         ("Which device of right", ""),
-        ("How large should the new partition be", ""),
-        ("Which hypervisor", ""),
-        ("How do you want to be told", "no"),
-        ("Where should the VMs be backed up", "no"),
+        ("Where should alerts go", "none"),
+        ("Where should the VMs be backed up", "none"),
+        (SAVE, ""),
     ] {
         screen.wait(question);
         assert!(screen.text().lines().all(|line| line.chars().count() <= 80), "{}", screen.text());
@@ -174,7 +217,7 @@ fn a_half_written_file_is_completed_on_the_plainest_terminal() {
     assert!(all.is_ascii(), "{all}");
     let coloured = |part: &str| part.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').starts_with('m');
     assert!(!all.split("\x1b[").skip(1).any(coloured), "{all}");
-    for never in ["Name of the", "Which network", "How should hapair", "In which file"] {
+    for never in ["Name of the first", "Which network", "How should hapair", "In which file"] {
         assert!(!all.contains(never), "{never} was asked");
     }
     let text = std::fs::read_to_string(&file).unwrap();
@@ -187,7 +230,7 @@ fn a_half_written_file_is_completed_on_the_plainest_terminal() {
 fn a_window_that_is_resized_shows_the_question_once() {
     let folder = tempfile::tempdir().unwrap();
     let mut screen = with_toys(folder.path(), 40, 120);
-    for (question, _, _, right) in &QUESTIONS[..6] {
+    for (question, _, _, right) in &QUESTIONS[..2] {
         screen.wait(question);
         screen.press(right);
     }

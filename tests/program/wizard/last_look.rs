@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::questions::{NOTHING, ZZ};
+use super::questions::{MENU, NOTHING, ZZ};
 use super::toys;
 use crate::screen::{CTRL_C, DOWN, ENTER, ESC, Screen};
 
@@ -66,6 +66,24 @@ fn the_last_menu_explains_itself_refuses_nonsense_and_goes_back() {
 }
 
 #[test]
+fn a_changed_setting_leads_to_a_new_review() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut screen = at_last_menu(folder.path(), FREE);
+    screen.press("change\r");
+    screen.wait(MENU);
+    screen.press("first\r");
+    screen.wait(BEFORE);
+    screen.press("yes\r");
+    screen.answer("Name of the virtual machine", "shop");
+    screen.answer("What does shop start from", "a tiny");
+    screen.wait(MENU);
+    screen.press(ESC);
+    screen.wait(FREE);
+    assert!(screen.all().contains("runs shop (256 MiB)"), "{}", screen.all());
+    assert_eq!(written(folder.path()), HALF);
+}
+
+#[test]
 fn ctrl_c_at_the_last_menu_leaves_everything_as_it_was() {
     for menu in [FREE, IN_THE_WAY] {
         let folder = tempfile::tempdir().unwrap();
@@ -101,7 +119,8 @@ fn the_last_menu_is_seen_once_in_a_window_of_any_size() {
         screen.wait("Back");
     }
     screen.press(DOWN);
+    screen.press(DOWN);
     screen.press(ENTER);
     assert_eq!(screen.code(), 0, "{}", screen.text());
-    assert!(written(folder.path()).contains("vms: []"), "the second line is to save");
+    assert!(written(folder.path()).contains("vms: []"), "the third line is to save");
 }

@@ -24,46 +24,21 @@ struct Exchange {
 /// All questions, in order. Each BMC is given as address, user and password.
 fn questions(bmcs: &[[String; 3]]) -> Vec<Exchange> {
     let [one, two] = bmcs else { panic!("two BMCs: {bmcs:?}") };
+    let addresses = format!("{} {}", one[0], two[0]);
     let typed = |text: &str| format!("{text}\r");
-    let lines: [(&str, &str, &str, &str); 38] = [
+    let lines: [(&str, &str, &str, &str); 12] = [
         ("How should hapair log in to the first machine?", "node1", "has no user", FIRST),
         ("Is this the host key of root@198.18.77.1", "zz", NOTHING, "y"),
         ("How should hapair log in to the second machine?", FIRST, "same machine as the first", SECOND),
         ("Is this the host key of root@198.18.77.2", "zz", NOTHING, "y"),
-        ("Name of the pair", "My_Pair", "is not a cluster name", "pair"),
-        ("Set up time synchronization", "zz", NOTHING, "No"),
-        ("Which network carries DRBD", "zz", NOTHING, ""),
-        ("Which network is the second link", "zz", NOTHING, ""),
-        ("How are the disks of the virtual machines mirrored", "zz", NOTHING, ""),
         ("Which device of node1", "zz", NOTHING, ""),
         ("Which device of node2", "zz", NOTHING, ""),
-        ("How large should the new partition be", "10X", "no unit", ""),
-        ("How can a machine that no longer responds", "zz", NOTHING, ""),
-        ("Address of the BMC of node1", "10.77.0.1", "node's own address", &one[0]),
-        ("User name for the BMC of node1", "", "Type an answer", &one[1]),
-        ("Where should the passwords be kept", "zz", NOTHING, ""),
-        ("Password for the BMC of node1", "", "Type it", &one[2]),
-        ("Address of the BMC of node2", &one[0], "other node's BMC", &two[0]),
-        ("User name for the BMC of node2", "administrator-of-node2", "16 bytes", ""),
-        ("Password for the BMC of node2", "", "Type it", &two[2]),
-        ("What fences a node when a BMC does not answer", "zz", NOTHING, "nothing"),
-        ("The BMCs are the only way of fencing", "yes", "Type the word accept", "accept"),
-        ("Which hypervisor runs", "zz", NOTHING, ""),
-        ("Should hapair create a virtual machine", "zz", NOTHING, ""),
-        ("Name of the virtual machine", "node1", "name of a node", ""),
-        ("What does vm01 start from", "zz", NOTHING, ""),
-        ("Memory of vm01", "1", "has no unit", ""),
-        ("Virtual CPUs of vm01", "0", "is not a number of CPUs", ""),
-        ("Size of the disk of vm01", "1G1", "is no unit", ""),
-        ("Which bridge is vm01 connected to", "zz", NOTHING, ""),
-        ("Where should vm01 run", "zz", NOTHING, ""),
-        ("Another virtual machine", "zz", NOTHING, ""),
-        ("When does a silent machine count as lost", "zz", NOTHING, ""),
-        ("Do the machines have a UPS", "zz", NOTHING, ""),
-        ("How do you want to be told of problems", "zz", NOTHING, "no"),
-        ("Where should the VMs be backed up", "zz", NOTHING, "no"),
-        ("Should both machines serve a web page", "zz", NOTHING, ""),
-        ("In which file should the answers be saved", "/no/such/folder/x", "there is no folder", ""),
+        ("Addresses of the BMCs", "10.77.0.1", "node's own address", &addresses),
+        ("User name for the BMCs", "", "Type an answer", &one[1]),
+        ("Password for the BMCs", "", "Type it", &one[2]),
+        ("Login to a witness", "yes", "or the word accept", "accept"),
+        ("Where should alerts go", "", "Type an answer", "none"),
+        ("Where should the VMs be backed up", "", "Type an answer", "none"),
     ];
     let asked = |(question, wrong, told, right): (&str, &str, _, &str)| Exchange {
         question: question.to_owned(),
@@ -275,7 +250,6 @@ fn back_and_again(screen: &mut Screen, earlier: &Exchange, question: &str) {
 /// A text that only appears in the question's help.
 fn explained(question: &str) -> &'static str {
     match question {
-        question if question.starts_with("In which file") => "mode 0600",
         question if question.contains("hapair log in to") => "agent",
         question if question.starts_with("Is this the host key") => "cloud-init",
         _ => "hapair explain",

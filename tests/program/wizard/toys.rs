@@ -51,6 +51,9 @@ impl Machines for MockMachines {
     fn lacks_key(&self, _: &Connection) -> bool {
         false
     }
+    fn own_key(&self) -> Option<String> {
+        Some("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@desk".to_owned())
+    }
     fn copy_key(&mut self, reach: &Connection, _: Account) -> anyhow::Result<()> {
         self.copied.push(host(reach));
         Ok(())

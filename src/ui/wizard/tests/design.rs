@@ -6,20 +6,10 @@ use super::*;
 fn a_half_written_file_is_only_asked_about_what_is_missing() {
     let half = "# ours\ncluster: web\nnodes:\n  - { name: a, ssh: root@a, address: 10.2.0.1 } # first\n  \
                 - { ssh: root@b, address: 10.2.0.2 }\nstorage: { device: /dev/sda3 }\nvms: []\n";
-    let mut person = ScriptedUser::new(&[("fencing.method", Say("SSH")), ("fencing.accept_unsafe", Say("unsafe"))]);
+    let mut person =
+        ScriptedUser::new(&[NO_BMC, ("fencing.method", Say("SSH")), ("fencing.accept_unsafe", Say("unsafe"))]);
     let draft = run(half, &mut fake_machines(), &mut person).unwrap();
-    assert_eq!(
-        person.asked,
-        [
-            "nodes[1].name",
-            "storage.layout",
-            "fencing.method",
-            "fencing.accept_unsafe",
-            "hypervisor.kind",
-            "@alerts",
-            "@backup"
-        ]
-    );
+    assert_eq!(person.asked, ["@bmc", "fencing.method", "fencing.accept_unsafe", "@alerts", "@backup"]);
     assert!(draft.text().starts_with(&half[..40]) && draft.text().contains("# first"), "{}", draft.text());
     let complete = include_str!("../../../../tests/examples/tutorial.yaml");
     let mut person = ScriptedUser::new(&[]);
@@ -53,7 +43,7 @@ fn design(text: &str, installed: Option<Design>, person: &mut ScriptedUser) -> D
 
 #[test]
 fn the_tutorials_design_is_one_choice() {
-    let mut person = script(&[&BOTH, &[("storage.layout", Say("tutorial"))], &IPMI]);
+    let mut person = script(&[&BOTH, &IPMI, &[change("Storage layout"), ("storage.layout", Say("tutorial"))]]);
     assert_eq!(design("", None, &mut person), Design::TUTORIAL);
     assert!(!person.asked.contains(&"hypervisor.kind".to_owned()));
     assert_eq!(design("", Some(Design::TUTORIAL), &mut script(&[&BOTH, &IPMI])), Design::TUTORIAL);
@@ -79,8 +69,9 @@ fn the_file_of_an_installed_pair_gets_its_design_without_a_question() {
 
 #[test]
 fn enter_never_means_no_alerts_or_no_backups() {
-    for (question, next) in [("@alerts", "alerts.mail"), ("@backup", "backup.repository")] {
-        let mut person = script(&[&BOTH, &IPMI, &[(question, Enter), (next, CtrlC)]]);
-        assert!(run("", &mut fake_machines(), &mut person).unwrap_err().is::<Interrupted>());
+    let mut person = script(&[&BOTH, &IPMI]);
+    run("", &mut fake_machines(), &mut person).unwrap();
+    for id in ["@bmc", "@second_method", "@alerts", "@backup"] {
+        assert!(person.without_default.contains(&id.to_owned()), "{id}");
     }
 }

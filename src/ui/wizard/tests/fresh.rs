@@ -4,7 +4,7 @@ use super::*;
 use crate::answers::{Answers, StaticAddress};
 use crate::pair::facts::disk::Volume;
 
-fn installed() -> FakeMachines {
+pub(super) fn installed() -> FakeMachines {
     let mut toys = fake_machines();
     for (facts, cards) in toys.facts.iter_mut().zip([["eno1", "eno2"], ["enp1s0", "enp2s0"]]) {
         for (link, name) in facts.links.iter_mut().zip(cards) {
@@ -19,14 +19,14 @@ fn installed() -> FakeMachines {
         facts.setup.wanted = [Fix::Sources, Fix::Sleep, Fix::Watchdog].into();
         facts.setup.volume_groups = [("full".to_owned(), 0), (format!("{}-vg", facts.hostname), 300 << 30)].into();
     }
-    toys.cables = [vec![], vec![Cable { cards: ["eno2", "enp2s0"].map(str::to_owned), others: 0 }]].into();
+    toys.cables = [vec![Cable { cards: ["eno2", "enp2s0"].map(str::to_owned), others: 0 }]].into();
     toys
 }
 
-fn answers(own: &[(&'static str, Act)], last: &[(&'static str, Act)]) -> (Answers, Draft, ScriptedUser) {
+fn answers(mut toys: FakeMachines, last: &[(&'static str, Act)]) -> (Answers, Draft, ScriptedUser) {
     let logins = [("nodes[0].ssh", Say("root@10.1.0.1")), ("nodes[1].ssh", Say("root@10.1.0.2"))];
-    let mut person = script(&[&logins, own, &IPMI, last]);
-    let draft = run("", &mut installed(), &mut person).unwrap();
+    let mut person = script(&[&logins, &IPMI, last]);
+    let draft = run("", &mut toys, &mut person).unwrap();
     assert!(person.script.is_empty(), "{:?} in {:?}", person.script, person.asked);
     (draft.resolved().unwrap().answers, draft, person)
 }
@@ -34,15 +34,23 @@ fn answers(own: &[(&'static str, Act)], last: &[(&'static str, Act)]) -> (Answer
 #[test]
 fn leases_a_bare_cable_and_a_volume_group_lead_to_complete_answers() {
     let own = [
+        change("Look for a cable"),
+        change("Disable suspend"),
         ("@fix:sleep", Say("No")),
+        change("Address of left, eno1"),
+        ("@lease:0:eno1", Say("another one")),
         ("nodes[0].interfaces", Wrong("10.2.0.10", "not in the network of 10.1.0.1/24")),
         ("nodes[0].interfaces", Wrong("10.1.0.2", "is in use")),
         ("nodes[0].interfaces", Say("10.1.0.10")),
-        ("@lease:1:enp1s0", Say("the same")),
+        change("Addresses on the cable"),
         ("@cable_address", Wrong("10.1.0.77/30", "on another interface")),
+        change("Device of left"),
         ("nodes[0].device", Wrong("volume group full", "take all of it")),
     ];
-    let (answers, _, person) = answers(&own, &[]);
+    // The first search finds nothing, and only the first change repeats it.
+    let mut toys = installed();
+    toys.cables.push_front(Vec::new());
+    let (answers, _, person) = answers(toys, &own);
     assert!(person.said.iter().any(|text| text.starts_with("No cable connects")));
     let [first, second] = &answers.nodes;
     let cards =
@@ -60,27 +68,25 @@ fn leases_a_bare_cable_and_a_volume_group_lead_to_complete_answers() {
 
 #[test]
 fn the_secrets_of_alerts_and_backups_stay_out_of_the_answers() {
-    let own = [("@lease:0:eno1", Say("none")), ("@lease:1:enp1s0", Say("none")), ("@search", Say("No"))];
     let last = [
         ("@alerts", Say("webhook")),
         ("alerts.webhook", Wrong("example.org/token", "begin with https://")),
         ("alerts.webhook", Say("https://example.org/token")),
-        ("@backup", Say("server")),
-        ("backup.repository", Say("s3:https://s3.example.org/pair")),
+        ("@backup", Say("s3:https://s3.example.org/pair")),
         ("backup.access_key", Say("token-1")),
         ("backup.secret_key", Say("token-2")),
         ("backup.password", Say("token-3")),
     ];
-    let (answers, draft, _) = answers(&own, &last);
-    assert!(answers.alerts.is_some() && answers.backup.is_some() && answers.nodes[0].interfaces.is_empty());
+    let (answers, draft, _) = answers(installed(), &last);
+    assert!(answers.alerts.is_some() && answers.backup.is_some());
     assert!(!draft.text().contains("token"), "{}", draft.text());
 }
 
 #[test]
 fn the_secrets_of_backups_are_kept_where_the_passwords_of_the_bmcs_are() {
-    let keep = [("@keep", Say("in the answers file"))];
-    let last = [("@backup", Say("folder")), ("backup.repository", Say("/srv/b")), ("backup.password", Say("token"))];
-    let draft = run("", &mut fake_machines(), &mut script(&[&BOTH, &IPMI[..2], &keep, &IPMI[2..], &last])).unwrap();
+    let keep = [change("Passwords"), ("@keep", Say("in the answers file"))];
+    let last = [("@backup", Say("/srv/b")), ("backup.password", Say("token"))];
+    let draft = run("", &mut fake_machines(), &mut script(&[&BOTH, &IPMI, &last, &keep])).unwrap();
     assert!(draft.get("backup.password").as_deref() == Some("token") && draft.files.is_empty());
 }
 
@@ -103,8 +109,8 @@ fn a_second_cable_is_offered_as_a_bond_and_each_machine_may_have_its_ups() {
     toys.cables =
         [vec![cable(["eno2", "enp2s0"], 0), cable(["eno3", "enp3s0"], 4), cable(["eno4", "enp4s0"], 0)]].into();
     let logins = [("nodes[0].ssh", Say("root@10.1.0.1")), ("nodes[1].ssh", Say("root@10.1.0.2"))];
-    let leases = [("@lease:0:eno1", Say("the same")), ("@lease:1:enp1s0", Say("the same"))];
     let ups = [
+        change("UPS"),
         ("@ups", Say("one each")),
         ("@ups:1", Say("from another")),
         ("ups[1].server", Wrong("nas", "NAME@HOST")),
@@ -112,7 +118,7 @@ fn a_second_cable_is_offered_as_a_bond_and_each_machine_may_have_its_ups() {
         ("ups[1].user", Say("pair")),
         ("ups[1].password", Say("token")),
     ];
-    let mut person = script(&[&logins, &leases, &IPMI, &ups]);
+    let mut person = script(&[&logins, &IPMI, &ups]);
     let answers = run("", &mut toys, &mut person).unwrap().resolved().unwrap().answers;
     assert!(person.script.is_empty(), "{:?} in {:?}", person.script, person.asked);
     assert_eq!(answers.bonds[0].members, [["eno2", "eno4"], ["enp2s0", "enp4s0"]]);
@@ -126,7 +132,7 @@ fn a_second_cable_is_offered_as_a_bond_and_each_machine_may_have_its_ups() {
 fn a_second_machine_that_comes_later_needs_only_its_name_and_address() {
     let own =
         [("nodes[0].ssh", Say("root@10.1.0.1")), ("nodes[1].ssh", Say("later")), ("nodes[1].address", Say("10.1.0.2"))];
-    let mut person = script(&[&own, &[("vms[0].image", Say("demo guest"))]]);
+    let mut person = script(&[&own]);
     let draft = run("", &mut fake_machines(), &mut person).unwrap();
     assert!(draft.resolved().unwrap().answers.is_single() && !draft.has("fencing") && !draft.has("nodes[1].device"));
 

@@ -14,7 +14,12 @@ fn a_key_reaches_root_through_an_ordinary_user() {
         (false, false, [root, ("@through", Say("root"))], "root@a:22 Own", "root@a:22"),
     ] {
         let mut machines = FakeMachines { sudo, lets_in, ..fake_machines() };
-        let draft = run("", &mut machines, &mut script(&[&first, &BOTH[1..], &IPMI])).unwrap();
+        let draft = run(
+            "",
+            &mut machines,
+            &mut script(&[&first, &[("nodes[1].ssh", Say("later")), ("nodes[1].address", Say("10.1.0.2"))]]),
+        )
+        .unwrap();
         assert_eq!((machines.copied.concat().as_str(), draft.get("nodes[0].ssh").as_deref()), (copied, Some(login)));
         assert_eq!(draft.get("nodes[0].login_user").as_deref(), copied.ends_with("Root").then_some("admin"));
     }
@@ -34,18 +39,17 @@ fn a_key_reaches_root_through_an_ordinary_user() {
 #[test]
 fn a_bmc_without_ipmi_gets_the_agent_for_redfish() {
     let redfish: &[(&'static str, Act)] = &[
-        ("fencing.left.address", Say("10.9.0.1")),
+        ("@bmc", Say("10.9.0.1, 10.9.0.2")),
         ("@redfish", Say("No")),
-        ("fencing.left.address", Say("10.9.0.1")),
-        ("fencing.left.username", Say("admin")),
-        ("fencing.left.password", Say("one")),
-        ("fencing.right.ip", Say("10.9.0.2")),
-        ("fencing.right.password", Say("two")),
+        ("@redfish", Esc),
+        ("@redfish", Say("Yes")),
+        ("fencing.node1.username", Say("admin")),
+        ("fencing.node1.password", Say("one")),
     ];
     for is_trusted in [true, false] {
         let mut machines =
             FakeMachines { bmc: machines::Protocol::Redfish, trusts_bmcs: is_trusted, ..fake_machines() };
-        let draft = run("", &mut machines, &mut script(&[&BOTH, redfish, &IPMI[6..]])).unwrap();
+        let draft = run("", &mut machines, &mut script(&[&BOTH, redfish])).unwrap();
         assert!(draft.resolved().is_ok() && !draft.has("fencing.left.address"), "{}", draft.text());
         let values = ["agent", "left.ip", "right.username"].map(|key| draft.get(&format!("fencing.{key}")).unwrap());
         assert_eq!(values, ["fence_redfish", "10.9.0.1", "admin"]);
