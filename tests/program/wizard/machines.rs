@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hapair::answers::load::{self, Secrets};
 
-use super::questions::{NOTHING, ZZ, explain};
+use super::questions::{MENU, NOTHING, ZZ, explain};
 use crate::screen::{CTRL_C, ENTER, ESC, Screen};
 
 const FIRST: &str = "root@198.18.77.1";
@@ -26,13 +26,11 @@ fn questions(bmcs: &[[String; 3]]) -> Vec<Exchange> {
     let [one, two] = bmcs else { panic!("two BMCs: {bmcs:?}") };
     let addresses = format!("{} {}", one[0], two[0]);
     let typed = |text: &str| format!("{text}\r");
-    let lines: [(&str, &str, &str, &str); 12] = [
+    let lines: [(&str, &str, &str, &str); 10] = [
         ("How should hapair log in to the first machine?", "node1", "has no user", FIRST),
         ("Is this the host key of root@198.18.77.1", "zz", NOTHING, "y"),
         ("How should hapair log in to the second machine?", FIRST, "same machine as the first", SECOND),
         ("Is this the host key of root@198.18.77.2", "zz", NOTHING, "y"),
-        ("Which device of node1", "zz", NOTHING, ""),
-        ("Which device of node2", "zz", NOTHING, ""),
         ("Addresses of the BMCs", "10.77.0.1", "node's own address", &addresses),
         ("User name for the BMCs", "", "Type an answer", &one[1]),
         ("Password for the BMCs", "", "Type it", &one[2]),
@@ -118,7 +116,7 @@ fn two_machines_become_a_pair() {
         let (gone, new) = (only(before, after), only(after, before));
         assert!(gone.is_empty() && new.is_empty(), "node{}: gone: {gone:#?}, new: {new:#?}", machine + 1);
     }
-    the_whole_way(&questions);
+    the_whole_way(&questions, &lab.bmcs[1][2]);
 }
 
 /// Without a terminal the wizard asks nothing; it exits with 3 and lists everything that is missing.
@@ -156,13 +154,13 @@ fn until(screen: &mut Screen, questions: &[Exchange], number: usize) {
     screen.wait(questions.get(number).map_or(LAST, |asked| &asked.question));
 }
 
-/// Quits the wizard at one question. At the question about the device, the window is resized first.
+/// Quits the wizard at one question. At the question about the BMCs, the window is resized first.
 fn ctrl_c(questions: &[Exchange], left_at: usize) {
     let at = questions.get(left_at).map_or(LAST, |asked| &asked.question);
     let folder = tempfile::tempdir().unwrap();
     let mut screen = Screen::start(wizard(folder.path(), &[]), 24, 80);
     until(&mut screen, questions, left_at);
-    if at.starts_with("Which device of node1") {
+    if at.starts_with("Addresses of the BMCs") {
         for (rows, columns) in [(40, 120), (12, 40), (24, 80)] {
             screen.resize(rows, columns, at);
         }
@@ -194,7 +192,7 @@ fn assert_quit_cleanly(screen: &mut Screen, folder: &Path, at: &str) {
 
 /// Goes from the first question to the finished pair. At each question it goes back, presses `?` and gives invalid
 /// input; during the install it resizes the window.
-fn the_whole_way(questions: &[Exchange]) {
+fn the_whole_way(questions: &[Exchange], second_password: &str) {
     let folder = tempfile::tempdir().unwrap();
     let mut screen = Screen::start(wizard(folder.path(), &[]), 24, 80);
     // Refusing a host key leads back to that machine's question. An accepted key is not asked about again.
@@ -218,6 +216,7 @@ fn the_whole_way(questions: &[Exchange]) {
     screen.wait(LAST);
     assert!(screen.all().contains("Nothing: the selected devices hold no data."), "{}", screen.text());
     back_and_again(&mut screen, &questions[questions.len() - 1], LAST);
+    change_settings(&mut screen, second_password);
     screen.press("?");
     screen.wait("diff.");
     screen.press(ZZ);
@@ -236,6 +235,25 @@ fn the_whole_way(questions: &[Exchange]) {
         assert!(screen.all().contains(next), "the summary says nothing of {next}:\n{}", screen.text());
     }
     assert!(load::file(&folder.path().join("hapair.yaml"), Secrets::Resolve).is_ok());
+}
+
+/// Changes the proposals that don't suit the lab: each of its BMCs has its own password, and it has no time server.
+fn change_settings(screen: &mut Screen, second_password: &str) {
+    for (question, typed) in [
+        (LAST, "change"),
+        (MENU, "BMC login"),
+        ("Which login has", "another"),
+        ("User name for the BMC of node2", ""),
+        ("Password for the BMC of node2", second_password),
+        (MENU, "Synchronize"),
+        ("Set up time", "No"),
+        (MENU, "Web page"),
+        ("serve a web page", "no"),
+        (MENU, ""),
+    ] {
+        screen.answer(question, typed);
+    }
+    screen.wait(LAST);
 }
 
 /// Presses Esc, repeats the previous answer, and waits for the question to return.
