@@ -231,7 +231,7 @@ impl Review {
 }
 
 /// A warning for each leased address that becomes static: only the user can keep the DHCP server from giving it away.
-fn kept_leases(nodes: &[NodeAnswers; 2], facts: &[Facts; 2]) -> Vec<String> {
+pub(super) fn kept_leases(nodes: &[NodeAnswers; 2], facts: &[Facts; 2]) -> Vec<String> {
     let mut warnings = Vec::new();
     for (node, facts) in nodes.iter().zip(facts) {
         for address in node.interfaces.iter().map(|it| it.address) {

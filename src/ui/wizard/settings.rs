@@ -56,7 +56,11 @@ fn table(settings: &[Setting], width: usize, style: Style) -> Vec<String> {
             lines.extend(style.wrap(Tone::Plain, &format!("{title}: {value}"), 1, 2, width));
             continue;
         }
-        for (row, text) in style.wrap(Tone::Plain, value, 0, 0, width - indent).into_iter().enumerate() {
+        // A URL or a key may be longer than the column, and has no space to wrap at.
+        let split = |line: &String| -> Vec<String> {
+            line.chars().collect::<Vec<_>>().chunks(width - indent).map(String::from_iter).collect()
+        };
+        for (row, text) in style.wrap(Tone::Plain, value, 0, 0, width - indent).iter().flat_map(split).enumerate() {
             let title = if row == 0 { title } else { "" };
             lines.push(format!(" {}  {text}", style.paint(Tone::Faint, &format!("{title:longest$}"))));
         }

@@ -1,5 +1,7 @@
 //! The text around a question's prompt. Pure functions, so that tests can compare the text.
 
+use console::measure_text_width;
+
 use super::question::{Kind, Question};
 use crate::ui::report::style::{Style, Tone, columns};
 
@@ -35,7 +37,9 @@ pub(super) fn heading(part: &str, style: Style) -> [String; 2] {
 /// The line that remains after a question was answered.
 pub(super) fn answered(question: &Question, answer: &str, width: usize, style: Style) -> String {
     let mark = if style.unicode { "✔" } else { "+" };
-    let text = question.text.trim_end_matches(['?', ':', '.']);
+    // If the line is too long, the answer matters more than the end of the question. 5: the mark and the colon.
+    let room = columns(width).saturating_sub(measure_text_width(answer) + 5).max(columns(width) / 3);
+    let text = style.line(Tone::Plain, question.text.trim_end_matches(['?', ':', '.']), room);
     style.row(
         &[(Tone::Good, &format!(" {mark} ")), (Tone::Faint, &format!("{text}: ")), (Tone::Plain, answer)],
         "",
@@ -61,6 +65,13 @@ fn keys(question: &Question, style: Style) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_question_is_cut_off_before_its_answer_is() {
+        let question = Question::text("alerts", "Alerts", "Where should alerts go? A mail address, or `none`", None);
+        let line = answered(&question, "me@example.org", 50, Style { colour: false, unicode: false });
+        assert!(line.starts_with(" + Where should alerts go?") && line.ends_with(": me@example.org"), "{line}");
+    }
 
     #[test]
     fn the_reason_is_left_out_on_a_small_screen() {

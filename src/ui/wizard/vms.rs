@@ -175,11 +175,11 @@ fn source_question(known: &QuestionContext<'_>, n: usize, name: &str) -> Questio
             choices.push(Choice::value("the ISO of a Linux installer", note.as_str(), "iso"));
             let label = "a cloud image, which you log in to with your SSH key";
             let has_bridge = !bridges::available(known).is_empty();
-            if !has_bridge {
-                choices.push(Choice::disabled(label, "it needs a bridge"));
-            } else {
+            if has_bridge {
                 // A rehearsal's machines can't download images, so a cloud image is not the default there.
                 choices.insert(if known.lab { choices.len() } else { 0 }, Choice::value(label, note.as_str(), "cloud"));
+            } else {
+                choices.push(Choice::disabled(label, "it needs a bridge"));
             }
             Question::choose(of("image"), PART, format!("What does {name} start from?"), choices)
                 .proposed_if(n == 0 && known.new && has_bridge, format!("Source of {name}"))

@@ -1,7 +1,7 @@
 //! What is proposed instead of asked, and how the review changes it.
 
 use super::*;
-use crate::answers::Answers;
+use crate::answers::{Answers, StaticAddress};
 
 /// The number of passwords that ssh and su ask for when the SSH key is installed on a machine.
 const PASSWORDS: usize = 2;
@@ -44,9 +44,11 @@ fn the_recommended_pair_takes_19_prompts_on_a_fresh_debian() {
                     fencing.node1.password @second_method @alerts alerts.smtp @backup backup.password \
                     password password password password @then";
     assert_eq!((asked.join(" ").as_str(), asked.len()), (expected, 19));
-    let addresses: Vec<String> = answers.nodes[1].interfaces.iter().map(|it| it.cidr()).collect();
+    let addresses: Vec<String> = answers.nodes[1].interfaces.iter().map(StaticAddress::cidr).collect();
     assert_eq!(addresses, ["10.1.0.2/24", "10.77.0.2/30"]);
     assert_eq!(answers.fix, [Fix::Sources, Fix::Sleep].into());
+    let warnings = review::kept_leases(&answers.nodes, &toys.facts);
+    assert!(warnings.len() == 2 && warnings[1].starts_with("right keeps its leased address 10.1.0.2"), "{warnings:?}");
 
     // Interfaces that are up already can be searched without a change.
     let mut toys = fresh::installed();
