@@ -16,7 +16,7 @@ use hapair::command::load::Target;
 use hapair::command::node::NodeOperation;
 use hapair::command::operation::Options;
 use hapair::command::recover::Request;
-use hapair::command::replace::{NewBmc, Part, Replacement};
+use hapair::command::replace::{NewBmc, NewSystem, Part, Replacement};
 use hapair::command::{self, command_line, install, print_message};
 use hapair::drill::injector::NoInjector;
 use hapair::exit;
@@ -269,11 +269,11 @@ fn node(args: &OperationArgs, target: &Target, ignore: &[String], order: NodeCom
         NodeCommand::Drain { node } => planned(&node, NodeOperation::Drain),
         NodeCommand::Resume { node } => planned(&node, NodeOperation::Resume),
         NodeCommand::Reboot { node } => planned(&node, NodeOperation::Reboot),
-        NodeCommand::Replace { node, host_key, disk, bmc } => {
-            replace(&node, Replacement { part: Part::Machine, host_key, disk, bmc })
+        NodeCommand::Replace { node, host_key, disk, bmc, system } => {
+            replace(&node, Replacement { part: Part::Machine, host_key, disk, bmc, system })
         }
         NodeCommand::ReplaceDisk { node, disk } => {
-            replace(&node, Replacement { part: Part::Disk, host_key: None, disk, bmc: NewBmc::default() })
+            replace(&node, Replacement { part: Part::Disk, host_key: None, disk, bmc: NewBmc::default(), system: NewSystem::default() })
         }
     }
 }

@@ -146,7 +146,7 @@ impl Plan {
         } else if source.found.is_joining {
             single::fence_before_copying(&mut plan)?;
         }
-        if source.found.is_live {
+        if !source.found.live.is_empty() {
             for step in plan.steps.iter_mut().filter(|it| it.skipped.is_none() && !it.step.installs_system()) {
                 (step.skipped, step.actions) = (Some("follows once the system is installed".to_owned()), Vec::new());
             }

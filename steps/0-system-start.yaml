@@ -14,4 +14,4 @@ needs: [system-files]
 when: { system: set }
 takes: as long as the servers need to reboot
 actions:
-  - system-start: { template: system/hand-over.tera }
+  - system-start: { last: "{{ system.last_to_reboot }}", template: system/hand-over.tera }

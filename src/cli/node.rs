@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 
-use crate::command::replace::{NewBmc, NewDisk};
+use crate::command::replace::{NewBmc, NewDisk, NewSystem};
 
 /// What to do with a node.
 #[derive(Debug, Subcommand)]
@@ -26,8 +26,8 @@ pub enum NodeCommand {
     },
     /// Replace a lost node with a new machine
     ///
-    /// The new machine must run the same release and have the old node's addresses. The VMs keep running on the other
-    /// node, whose data is copied to the new machine. At the end the new machine is fenced once, and a VM is migrated
+    /// The new machine must run the same release with the old node's addresses, or be booted from hapair's image. The
+    /// VMs keep running on the other node, whose data is copied to the new machine. At the end the new machine is fenced once, and a VM is migrated
     /// to it and back.
     Replace {
         /// Name of the node
@@ -39,6 +39,8 @@ pub enum NodeCommand {
         disk: NewDisk,
         #[command(flatten)]
         bmc: NewBmc,
+        #[command(flatten)]
+        system: NewSystem,
     },
     /// Fill a node's new disk with the other node's data
     ///

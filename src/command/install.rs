@@ -175,10 +175,11 @@ fn install_system(session: &Session<'_>, run: &Run<'_>, runner: &Runner<'_>) -> 
     let wanted = if goes_on { None } else { steps(session, run, &plan)? };
     plan.steps.retain(|it| it.step.installs_system() && wanted.as_ref().is_none_or(|ids| ids.contains(&it.step.id)));
     let summary = goes_on.then(|| "Debian is installed; the install goes on.".to_owned());
-    let mut operation = Operation { is_on_live_system: true, ..Operation::new(plan, summary) };
+    let continuation = if goes_on { system::continuation(session)? } else { None };
+    let mut operation = Operation { is_on_live_system: true, continuation: continuation.clone(), ..Operation::new(plan, summary) };
     operation.preflight = Some(Box::new(|| {
         check(session, false, &[], None, &|text| runner.note(text))?;
-        if run.options.dry_run { Ok(()) } else { system::begin(session, goes_on) }
+        if run.options.dry_run { Ok(()) } else { system::begin(session, continuation.as_ref()) }
     }));
     let code = runner.execute(session, operation)?;
     Ok(if code == exit::DONE && goes_on && !run.options.dry_run { Pass::Outdated } else { Pass::Ended(code) })
@@ -191,7 +192,7 @@ fn run_pass(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool
     }
     let connect = if run.extent == Extent::PairOrAlone { alone::connect_to_install } else { Setup::connect };
     let (mut session, mut settled) = runner.survey_with(&connect)?;
-    if session.survey.found.is_live {
+    if !session.survey.found.live.is_empty() {
         return install_system(&session, run, runner);
     }
     setup.forget_live_systems()?;

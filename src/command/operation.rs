@@ -375,7 +375,7 @@ impl<'a> Runner<'a> {
         let Self { setup, options, is_urgent, .. } = *self;
         let (plan, edit, continuation) = (&operation.plan, operation.edit, operation.continuation.clone());
         if operation.is_on_live_system {
-            return Ok(self.engine(&session.pair, log).run(plan, None));
+            return Ok(Engine { continuation, ..self.engine(&session.pair, log) }.run(plan, None));
         }
         let claim = session.claim(log);
         let (both, keys) = (session.absent.is_none().then_some(&session.pair), self.keys.get());

@@ -2,8 +2,10 @@
 //! and records how the new hardware differs.
 
 mod bmc;
+mod system;
 
 use std::io::IsTerminal as _;
+use std::ops::ControlFlow;
 
 use anyhow::{Context as _, Result};
 use console::Term;
@@ -11,6 +13,7 @@ use dialoguer::Input;
 use serde_json::json;
 
 pub use self::bmc::NewBmc;
+pub use self::system::NewSystem;
 use super::operation::sequence::{Sequence, remove_mark, set_mark};
 use super::operation::{Operation, Options, Runner, node_named};
 use super::{former_keys, install, print_message, prove, root_key, rotate_keys, vm};
@@ -64,6 +67,7 @@ pub struct Replacement {
     pub host_key: Option<String>,
     pub disk: NewDisk,
     pub bmc: NewBmc,
+    pub system: NewSystem,
 }
 
 /// Runs the replacement, and returns the exit code.
@@ -71,17 +75,41 @@ pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) 
     let at = node_named(&setup.answers, name)?;
     let verb = if new.part == Part::Machine { "replace" } else { "replace-disk" };
     let command = format!("node {verb} {name}");
-    let text = set(setup.text()?, at, "device", new.disk.device.as_deref())?;
+    let text = set(&new.system.apply(at, setup.text()?)?, at, "device", new.disk.device.as_deref())?;
     let text = new.bmc.apply(setup, at, &set(&text, at, "erase", new.disk.erase.as_deref())?)?;
     let next = setup.edited(&text, None)?;
     Sequence::run(setup, &command, &["node", verb, name], options, |options| {
-        stages(setup, next, at, new, &command, options)
+        if !new.system.is_set() {
+            return stages(setup, next, at, new, &command, options);
+        }
+        let status = ClusterStatus::query(&setup.answers, &setup.connect_available_read_only()?);
+        check_direction(setup, &status, at, noted(setup, &status, at).is_some())?;
+        match new.system.install(next, at, &command, options)? {
+            ControlFlow::Break(code) => Ok(code),
+            ControlFlow::Continue(next) => {
+                let host_key = next.noted_live_system(&next.answers.nodes[at]).or(new.host_key.clone());
+                stages(setup, next, at, &Replacement { host_key, ..new.clone() }, &command, options)
+            }
+        }
     })
 }
 
 /// Returns the answers text with a node's key set to `value`, or unchanged if `value` is `None`.
 fn set(text: &str, at: At, key: &str, value: Option<&str>) -> Result<String> {
     value.map_or_else(|| Ok(text.to_owned()), |value| edit::set(text, &format!("nodes[{}].{key}", at.index()), value))
+}
+
+/// The name of the mark that identifies an interrupted replacement, because the node looks healthy halfway through.
+fn mark(node: &str) -> String {
+    format!("replacing-{node}")
+}
+
+/// The text of the replacement's mark, if the replacement has begun.
+fn noted(setup: &Setup, status: &ClusterStatus, at: At) -> Option<String> {
+    let mark = mark(setup.answers.names()[at]);
+    let on_peer = status.nodes[at.peer()].as_ref().ok().and_then(|node| node.notes.get(&mark).cloned());
+    // Earlier releases stored the mark in the state folder.
+    on_peer.or_else(|| std::fs::read_to_string(setup.state.join(&mark)).ok())
 }
 
 /// Runs the stages of a replacement. `next` contains the answers as updated by the options for the new hardware.
@@ -97,11 +125,7 @@ fn stages(
     let runner = Runner::begin(setup, command, options)?;
     let session = runner.live(&Setup::connect_available, RequiredNodes::Only(at.peer()))?;
     let status = ClusterStatus::query(&setup.answers, &session.pair);
-    // A mark identifies an interrupted replacement, because the node looks healthy halfway through.
-    let mark = format!("replacing-{name}");
-    let on_peer = status.nodes[at.peer()].as_ref().ok().and_then(|node| node.notes.get(&mark).cloned());
-    // Earlier releases stored the mark in the state folder.
-    let noted = on_peer.or_else(|| std::fs::read_to_string(setup.state.join(&mark)).ok());
+    let (mark, noted) = (mark(name), noted(setup, &status, at));
     check_direction(setup, &status, at, noted.is_some())?;
     let variables = json!({"node": name, "peer": setup.answers.names()[at.peer()]});
     let mut unstandby = Operation::load(setup, &Invocation::new("node-replace", variables))?;

@@ -14,7 +14,7 @@ use crate::answers::{Connection, NodeAnswers, edit};
 use crate::exit::{self, WrongUsage};
 use crate::node::live::{self, Banner, Code};
 use crate::node::target::Target;
-use crate::node::{At, TransportError};
+use crate::node::{At, Cmd, TransportError, host_key};
 use crate::run::cancel::Cancel;
 use crate::run::continuation;
 use crate::run::failure::{Failure, failed, refused, unreachable};
@@ -104,9 +104,13 @@ pub(super) fn log_in(setup: &Setup, node: &NodeAnswers, target: &Target) -> Resu
         }
     };
     crate::run::state::make(&setup.state)?;
-    let fingerprint =
+    let key =
         live::log_in(target, &code).map_err(|error| failure(format!("{error:#}"), "repeat the command"))?;
-    setup.note_live_system(node, &fingerprint)
+    // The installed system keeps the key, perhaps at another address.
+    if let Some(later) = setup.target(node) {
+        host_key::replace(&later, &key).map_err(|lost| unreachable(&node.name, &lost))?;
+    }
+    setup.note_live_system(node, &key.fingerprint)
 }
 
 /// Returns the setup with the host key that a code has verified, in this run or an earlier one.
@@ -118,23 +122,27 @@ pub(super) fn with_noted_key(setup: Setup, at: At) -> Result<Setup> {
     Ok(Setup { warnings: setup.warnings.clone(), ..setup.edited(&text, None)? })
 }
 
-/// Prepares for the reboots of the live systems. `goes_on` is true if the rest of the install follows.
-pub(super) fn begin(session: &Session<'_>, goes_on: bool) -> Result<()> {
+/// Prepares for the reboots of the live systems. `continuation` is the result of [`continuation`].
+pub(super) fn begin(session: &Session<'_>, continuation: Option<&Cmd>) -> Result<()> {
     let setup = session.setup;
-    for at in At::BOTH.into_iter().filter(|at| session.survey.facts[*at].is_live) {
-        let node = &setup.answers.nodes[at];
-        if node.ssh != Connection::Local {
-            setup.note_live_system(node, &setup.noted_live_system(node).unwrap_or_default())?;
-        } else if goes_on {
-            continue_after_reboot(session, at)?;
+    for at in session.survey.found.live.iter().copied() {
+        let (answers, node) = (&setup.answers.nodes[at], session.pair.at(at));
+        if answers.ssh != Connection::Local {
+            setup.note_live_system(answers, &setup.noted_live_system(answers).unwrap_or_default())?;
+        } else if let Some(cmd) = continuation {
+            // The step `system-files` copies the unit, so that the install also continues after a power failure.
+            let output = node.exec(cmd).map_err(|lost| unreachable(&node.name, &lost))?;
+            anyhow::ensure!(output.ok(), failed(Some(&node.name), output.errors(), "correct that, and repeat the command"));
         }
     }
     Ok(())
 }
 
-/// Writes the unit that continues the install. The step `system-files` copies the unit and /root to the new system.
-fn continue_after_reboot(session: &Session<'_>, at: At) -> Result<()> {
-    let (setup, node) = (session.setup, session.pair.at(at));
+/// If hapair runs on a live system, returns the command that writes the unit that continues the install.
+pub(super) fn continuation(session: &Session<'_>) -> Result<Option<Cmd>> {
+    let setup = session.setup;
+    let Some(at) = setup.local().filter(|at| session.survey.facts[*at].is_live) else { return Ok(None) };
+    let node = session.pair.at(at);
     let mut needed = [std::env::current_dir()?, setup.state.clone()].into_iter().chain(setup.file().map(Into::into));
     if let Some(path) = needed.find(|path| !path.canonicalize().is_ok_and(|path| path.starts_with("/root"))) {
         let what = format!("{} would be lost at the reboot: the new system gets only /root", path.display());
@@ -148,7 +156,5 @@ fn continue_after_reboot(session: &Session<'_>, at: At) -> Result<()> {
     words.extend(setup.config()?.options.iter().cloned());
     words.extend(setup.ignore.iter().map(|check| format!("--ignore={check}")));
     let unit = continuation::unit_for(words.into_iter().map(OsString::from).collect(), 0)?;
-    let output = node.exec(&continuation::install_command(&unit)).map_err(|lost| unreachable(&node.name, &lost))?;
-    anyhow::ensure!(output.ok(), failed(Some(&node.name), output.errors(), "correct that, and repeat the command"));
-    Ok(())
+    Ok(Some(continuation::install_command(&unit)))
 }

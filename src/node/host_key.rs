@@ -303,7 +303,7 @@ pub fn replace(target: &Target, key: &HostKey) -> Result<Vec<PathBuf>, Transport
     // Removal fails only if there is no list yet.
     let list = target.known_hosts.as_os_str();
     let _ = local(&["ssh-keygen".as_ref(), "-R".as_ref(), route.name.as_ref(), "-f".as_ref(), list], b"");
-    accept(&target.known_hosts, key)?;
+    accept(&target.known_hosts, &route.named(key.clone()))?;
     let is_old = |old: &HostKey| old.kind == key.kind && old.fingerprint != key.fingerprint;
     Ok(route.files.iter().filter(|file| known(file, &route.name).iter().any(is_old)).cloned().collect())
 }

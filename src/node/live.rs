@@ -131,9 +131,9 @@ fn ssh(target: &Target, options: &[&str], command: &str) -> Vec<String> {
     words
 }
 
-/// Verifies the live system at `target` with its code, and authorizes the user's SSH key there. Returns the fingerprint
-/// of the host key. A wrong code is noticed before anything is sent.
-pub fn log_in(target: &Target, code: &Code) -> Result<String> {
+/// Verifies the live system at `target` with its code, and authorizes the user's SSH key there. Returns the host
+/// key. A wrong code is noticed before anything is sent.
+pub fn log_in(target: &Target, code: &Code) -> Result<HostKey> {
     let host = &target.host;
     let banner = Banner::of(target).with_context(|| format!("no server that runs hapair's image answers at {host}"))?;
     let key = banner.accept_key(target, std::slice::from_ref(&code.0))?;
@@ -153,7 +153,7 @@ pub fn log_in(target: &Target, code: &Code) -> Result<String> {
         output.ok(),
         "the code of {host} has been used already; choose \"Make a new code\" on that server's console"
     );
-    Ok(key.fingerprint)
+    Ok(key)
 }
 
 /// The password to print, if ssh has started this process as its `SSH_ASKPASS`.

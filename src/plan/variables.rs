@@ -56,8 +56,8 @@ pub struct StableFacts {
     pub drbd_minors: BTreeMap<String, u32>,
     /// The node that has never been in the cluster, while its peer already has resources.
     pub new_node: Option<At>,
-    /// A node runs hapair's live system, so only the steps that install the operating system can run.
-    pub is_live: bool,
+    /// The nodes that run hapair's live system. While there is one, only the steps that install the operating system can run.
+    pub live: Vec<At>,
     /// Whether the first node was installed alone and the second has not finished joining.
     pub is_joining: bool,
     /// UUID and machine type of the VMs that already have them, by name.
@@ -106,7 +106,7 @@ impl VariableSource<'_> {
             "nodes": nodes,
             "new_node": self.rejoining().unwrap_or_default(),
             "single": answers.is_single(),
-            "system": system::variables(answers, at),
+            "system": system::variables(answers, at, &self.found.live),
             "storage": self.storage(),
             "drbd": {
                 "device": format!("/dev/drbd{}", crate::pair::drbd::MINOR),

@@ -358,7 +358,7 @@ impl Setup {
             } else {
                 String::new()
             },
-            is_live: facts.iter().any(|facts| facts.is_live),
+            live: At::BOTH.into_iter().filter(|at| facts[*at].is_live && !self.answers.nodes[*at].later).collect(),
             is_joining: false,
             vm_ids: self.answers.vms.iter().filter_map(|vm| Some((vm.name.clone(), id_of(&vm.name)?))).collect(),
             has_same_uuid: !self.answers.is_single() && facts[0].has_host_uuid_of(&facts[1]),

@@ -19,6 +19,7 @@ mod hints;
 mod history;
 mod hosts;
 mod keys;
+mod live;
 mod login;
 pub mod machines;
 mod picture;
@@ -30,6 +31,7 @@ pub(crate) mod secret;
 pub(crate) mod services;
 mod settings;
 mod sheet;
+mod system;
 pub mod terminal;
 mod vms;
 
@@ -87,6 +89,7 @@ impl QuestionContext<'_> {
             .or_else(|| repairs::offer(self, &[Fix::Sources, Fix::Clock, Fix::Sleep]))
             .or_else(|| addresses::addresses(self))
             .or_else(|| hosts::network(self))
+            .or_else(|| system::question(self))
             .or_else(|| design::layout(self))
             .or_else(|| disks::devices(self))
             .or_else(|| fencing::fencing(self).filter(|_| is_pair))
@@ -197,12 +200,15 @@ impl<'a> Wizard<'a> {
             if !self.connect_all()? {
                 continue;
             }
-            if let Some(question) = hosts::reach(&self.draft) {
+            let is_at_console = !self.draft.has("nodes") && self.machines.is_live(&Connection::Local);
+            if let Some(question) = is_at_console.then(live::other_server).or_else(|| hosts::reach(&self.draft)) {
                 self.ask_question(&question)?;
                 continue;
             }
             let Some(facts) = self.survey()? else { continue };
             self.adopt_installed_design()?;
+            self.draft = live::with_later_logins(self.draft.clone(), &facts)?;
+            self.inspect_system_disks(&facts)?;
             if self.draft.machines() == 2 {
                 self.probe_bmc(&facts)?;
                 self.find_cables(&facts)?;
@@ -330,6 +336,9 @@ impl<'a> Wizard<'a> {
             Ok(KeyStatus::Known) => return self.log_in(section, reach),
             Ok(KeyStatus::Unknown(keys)) => keys,
         };
+        if self.wait(&format!("connecting to {who}"), |machines| machines.is_live(reach))? {
+            return self.log_in_with_code(section, reach);
+        }
         let Some(best) = keys.first() else { return Ok(Err(format!("{who} offers no host key."))) };
         // Show, compare and store a single key: a man in the middle could offer the right key along with keys of their
         // own.

@@ -142,3 +142,9 @@ failover() {
     say "the guest runs on server $survivor with all 20 records; boot id $before, then $guest_boot"
     PAUSE=30 within 1200 on $survivor hapair status --health
 }
+
+# A stage for looking around: keeps the network and the servers until Ctrl-C.
+pause() {
+    say "to reach the servers: nsenter --net --target $$"
+    while sleep 1; do :; done
+}

@@ -1,6 +1,7 @@
 """sushy-tools as the Redfish BMC of a server of tests/bare/server: NUMBER, then the options of sushy-emulator."""
 
 import os
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -33,4 +34,6 @@ class Server(fakedriver.FakeDriver):
 
 
 fakedriver.FakeDriver = Server
+# The emulator would otherwise take the exit codes of this file's child processes.
+main.cleanup_zombies = signal.SIG_DFL
 main.main()

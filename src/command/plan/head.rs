@@ -14,6 +14,7 @@ pub(super) fn text(setup: &Setup, view: &View<'_>) -> String {
     let names = &view.names;
     let mut erased: Vec<String> = Vec::new();
     let mut boots = [false; 2];
+    let mut starts = [false; 2];
     let mut cuts = [false; 2];
     let mut any = false;
     for Entry { action, at, state, .. } in view.steps.iter().flat_map(|(_, entries)| entries) {
@@ -26,6 +27,10 @@ pub(super) fn text(setup: &Setup, view: &View<'_>) -> String {
             Some(Action::FencingCut(link)) => Some(&link.0.victim),
             Some(Action::Reboot(_)) => {
                 boots[*at] = true;
+                None
+            }
+            Some(Action::SystemDisks(disks)) if !disks.disks.is_empty() => {
+                starts[*at] = true;
                 None
             }
             _ => None,
@@ -47,6 +52,9 @@ pub(super) fn text(setup: &Setup, view: &View<'_>) -> String {
         let named = setup.answers.nodes.iter().filter_map(|node| Some((node, node.erase.as_ref()?)));
         erased
             .extend(named.map(|(node, disk)| format!("everything on {} of {} (disk {disk})", node.device, node.name)));
+        for node in &setup.answers.nodes {
+            erased.extend(node.erase_system_disks.iter().map(|disk| format!("everything on the disk {disk} of {}", node.name)));
+        }
     }
     if erased.is_empty() {
         erased.push("nothing; a device with data on it is refused unless the answers name it".to_owned());
@@ -58,9 +66,11 @@ pub(super) fn text(setup: &Setup, view: &View<'_>) -> String {
                 (true, true) => "reboots once, and is switched off once by its peer to prove the fencing",
                 (true, false) => "reboots once",
                 (false, true) => "is switched off once by its peer to prove the fencing",
+                (false, false) if starts[at] => "is then switched off once by its peer to prove the fencing",
                 (false, false) => return None,
             };
-            Some(format!("{}: {how}", names[at]))
+            let start = if starts[at] { "starts its new system, and " } else { "" };
+            Some(format!("{}: {start}{how}", names[at]))
         })
         .collect();
     let downs = if downs.is_empty() { vec!["no node".to_owned()] } else { downs };

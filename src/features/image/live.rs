@@ -22,6 +22,7 @@ use crate::ui::wizard::question::{Choice, Question};
 use crate::ui::wizard::terminal::Terminal;
 
 const HOST_KEY: &str = "/etc/ssh/ssh_host_ed25519_key";
+const NO_PENALTIES: &str = "PerSourcePenalties=no";
 const BANNER: &str = "/run/hapair-live/banner";
 const STATUS: &str = "/run/hapair-live/status.json";
 
@@ -67,6 +68,10 @@ fn start() -> Result<()> {
     for interface in fs::read_dir("/sys/class/net")?.flatten() {
         // A card without firmware fails here, which the console reports.
         process::run(&["ip", "link", "set", "dev", &interface.file_name().to_string_lossy(), "up"]).ok();
+    }
+    // Since OpenSSH 9.8, sshd would block a hapair that reads the banner and the host key several times.
+    if process::run(&["/usr/sbin/sshd", "-G", "-o", NO_PENALTIES]).is_ok() {
+        fs::write("/etc/ssh/sshd_config.d/penalties.conf", NO_PENALTIES)?;
     }
     let mut status = Status::default();
     let has_addresses = match fs::read(claim::FILE) {

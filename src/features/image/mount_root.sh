@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2154 # ROOT and rootmnt are variables of initramfs-tools.
-# Mounts the live system in the initramfs: the compressed Debian, below a layer in memory. It looks at no other device than the image.
+# Mounts the live system in the initramfs: the compressed Debian, below a layer in memory. It mounts no other device than the image.
 mount_top() { :; }
 mount_premount() { :; }
 mount_bottom() { :; }
@@ -9,7 +9,8 @@ mountroot() {
     for module in isofs loop squashfs overlay; do modprobe $module; done
     mkdir -p $live/medium $live/system $live/memory
     tries=0
-    until mount -t iso9660 -o ro "/dev/disk/by-label/$label" $live/medium 2>/dev/null; do
+    # udev in the initramfs does not read the labels of CDs.
+    until mount -t iso9660 -o ro "$(blkid -c /dev/null -l -t "LABEL=$label" -o device)" $live/medium 2>/dev/null; do
         tries=$((tries + 1))
         [ $tries != 180 ] || panic "hapair's image was not found on a USB stick or a CD. Write the file to the whole stick, with dd."
         sleep 1

@@ -16,7 +16,6 @@ use crate::plan::unique;
 use crate::run::failure::{failed, refused};
 
 const TREE: &str = include_str!("tree.sh");
-const MOUNT_ROOT: &str = include_str!("mount_root.sh");
 
 /// The arguments are those of mmdebstrap. The compression is zstd, because unpacking is most of an installation's time.
 const BUILD: &str = r#"set -o pipefail
@@ -73,7 +72,7 @@ fn literal_names(names: &str) -> String {
 pub(super) fn folder(packages: &Packages, progress: &dyn Fn(&str)) -> Result<PathBuf> {
     // With the date in the name, an image has the security updates of the day on which it was built.
     let (cache, today) = (cache::folder()?, jiff::Zoned::now().date().to_string());
-    let inputs = [&today, &format!("{packages:?}"), TREE, MOUNT_ROOT, BUILD];
+    let inputs = [&today, &format!("{packages:?}"), TREE, BUILD];
     cache::entry(&cache, KIND, "", &inputs, progress, |folder| {
         // Each earlier entry takes a gigabyte.
         for entry in std::fs::read_dir(&cache)?.flatten() {
@@ -110,7 +109,7 @@ fn build(packages: &Packages, folder: &Path, progress: &dyn Fn(&str)) -> Result<
         (packages.cached.join("\n"), std::env::var("TMPDIR").unwrap_or_else(|_| "/var/tmp".to_owned()));
     // With INITRD, the kernel's package leaves the initramfs to tree.sh.
     let environment =
-        [("TREE", TREE), ("MOUNT_ROOT", MOUNT_ROOT), ("CACHED", &cached), ("TMPDIR", &scratch), ("INITRD", "No")];
+        [("TREE", TREE), ("CACHED", &cached), ("TMPDIR", &scratch), ("INITRD", "No")];
     let mut running = Process::new(words).env(environment).folder(folder).start()?;
     let mut last = VecDeque::new();
     for line in (&mut running.output).split(b'\n') {

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Runs inside the new Debian tree. Finishes the system that nodes get, and collects the image's boot files in /hapair-iso.
-# $CACHED has a line for each set of packages to download, and $MOUNT_ROOT is the live system's script for the initramfs.
+# $CACHED has a line for each set of packages to download.
 set -eu
 iso=/hapair-iso
 mkdir -p $iso/live $iso/boot/grub/i386-pc $iso/EFI/BOOT $iso/.disk /etc/default/grub.d
@@ -32,13 +32,6 @@ rm $hook
 mv /tmp/intel-microcode /tmp/amd64-microcode /etc/default/
 cp "/boot/vmlinuz-$kernel" $iso/live/vmlinuz
 cp "/boot/initrd.img-$kernel" $iso/live/initrd.img
-
-# The live system loads a second archive. Its empty rules keep udev from starting RAID and LVM, which would write to the disks.
-mkdir -p /tmp/live/scripts /tmp/live/etc/udev/rules.d
-printf %s "$MOUNT_ROOT" >/tmp/live/scripts/hapair
-touch /tmp/live/etc/udev/rules.d/64-md-raid-assembly.rules /tmp/live/etc/udev/rules.d/69-lvm.rules
-(cd /tmp/live && find . -mindepth 1 | cpio --quiet -o -H newc) >$iso/live/live.cpio
-rm -r /tmp/live
 
 echo 'I: preparing the boot loaders for BIOS and UEFI'
 grub=/usr/lib/grub

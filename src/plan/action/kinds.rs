@@ -48,7 +48,7 @@ kinds! {
     /// A script that the live system runs on the new system.
     "system-script" => system_script::SystemScript on Node;
     /// The reboot from the live system into the installed one.
-    "system-start" => system_start::SystemStart on Node;
+    "system-start" => system_start::SystemStart on Pair;
     /// Installed packages.
     "packages" => packages::Packages on Node;
     /// A whole file.

@@ -14,7 +14,7 @@ use crate::node::live::MARKER;
 use crate::node::{At, Cmd};
 
 /// The folder with a note for each finished script.
-const NOTES: &str = "/run/hapair-live/done";
+pub(super) const NOTES: &str = "/run/hapair-live/done";
 
 /// The checksum of a script with its values. Other answers make the script run again.
 fn checksum(texts: &[&str]) -> String {

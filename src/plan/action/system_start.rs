@@ -3,19 +3,31 @@
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
+use super::given::number;
 use super::reboot::SYSTEMD;
-use super::{Act, ByHand, ProbeOutputs, Settle, State, WriteCommand, system_script};
+use super::system_script::{self, NOTES};
+use super::{Act, ByHand, ProbeOutputs, Settle, State, WriteCommand};
 use crate::change::{Change, Risk};
 use crate::node::live::MARKER;
 use crate::node::{At, Cmd};
 
+/// Reboots all live systems at once. If hapair runs on one of them, it may not reach the other's new address before its own reboot.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SystemStart {
+    /// The index of the node that gets its command last, which is hapair's own if that is a live system.
+    #[serde(deserialize_with = "number")]
+    pub last: usize,
     /// The template of a script that runs right before the reboot, and the rendered script.
     pub template: String,
     #[serde(default)]
     pub content: String,
+}
+
+impl SystemStart {
+    fn last(&self) -> At {
+        if self.last == 0 { At::First } else { At::Second }
+    }
 }
 
 impl Act for SystemStart {
@@ -24,37 +36,33 @@ impl Act for SystemStart {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        // One command, so that both answers are from the same boot.
-        let script = format!(
-            "cat /proc/sys/kernel/random/boot_id && if [ -e {MARKER} ]; then echo live; else echo installed; fi"
-        );
+        let script = format!("if [ ! -e {MARKER} ]; then echo installed; elif [ -d {NOTES} ]; then echo live; else echo just-booted; fi");
         vec![Cmd::read_sh(&script, [""; 0])]
     }
 
-    fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let text = seen.only(at).text();
-        match (text.lines().collect::<Vec<_>>().as_slice(), &seen.memory.boot_before[at]) {
-            ([_, "installed"], _) => State::Satisfied,
-            ([boot_id, "live"], Some(before)) if boot_id != before => State::failed(
-                "the server has started the live system again",
-                "remove the stick or the virtual CD, and reboot the server",
-            ),
-            _ => State::Drift(Change::new(self.title()).risk(Risk::Reboots)),
+    fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+        let states = At::BOTH.map(|at| seen.only(at).line());
+        if states == ["installed"; 2] {
+            State::Satisfied
+        } else if seen.memory.boot_before[self.last()].is_some() && states.iter().any(|state| state == "just-booted") {
+            State::failed("a server has started the live system again", "remove its stick or virtual CD, and reboot the server")
+        } else {
+            State::Drift(Change::new(self.title()).risk(Risk::Reboots))
         }
     }
 
-    fn writes(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
-        let last = system_script::write(&self.content, &[&self.content], &[]);
-        Ok(vec![WriteCommand::new(at, last), WriteCommand::new(at, Cmd::write(SYSTEMD))])
+    fn writes(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<WriteCommand>> {
+        let live = || [self.last().peer(), self.last()].into_iter().filter(|at| seen.only(*at).line() == "live");
+        let before = live().map(|at| WriteCommand::new(at, system_script::write(&self.content, &[&self.content], &[])));
+        Ok(before.chain(live().map(|at| WriteCommand::new(at, Cmd::write(SYSTEMD)))).collect())
     }
 
     fn by_hand(&self, _at: At) -> Result<ByHand> {
         Ok(system_script::by_hand(&self.title()))
     }
 
-    /// The installed system may have other addresses than the live system.
-    fn cuts_network(&self) -> bool {
-        true
+    fn reboots(&self) -> Option<At> {
+        Some(self.last())
     }
 
     fn settle(&self) -> Option<Settle> {

@@ -3,16 +3,18 @@
 use serde_json::{Value, json};
 
 use crate::answers::system::VM_DEVICE;
-use crate::answers::{Answers, Secret, StaticAddress};
+use crate::answers::{Answers, Connection, Secret, StaticAddress};
 use crate::node::At;
 
-pub(super) fn variables(answers: &Answers, at: At) -> Value {
+pub(super) fn variables(answers: &Answers, at: At, live: &[At]) -> Value {
     let (Some(system), node) = (&answers.system, &answers.nodes[at]) else { return Value::Null };
     let interface = |it: &StaticAddress| {
         let gateway = it.gateway.map(|gateway| gateway.to_string()).unwrap_or_default();
         json!({ "name": it.interface, "address": it.cidr(), "gateway": gateway })
     };
+    let last = live.iter().max_by_key(|at| answers.nodes[**at].ssh == Connection::Local);
     json!({
+        "last_to_reboot": last.map_or(0, |at| at.index()),
         "disks": node.system_disks.join(" "),
         "erase": node.erase_system_disks.join(" "),
         // With 0, the root file system fills the disks.

@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::draft::Draft;
 use super::hosts::NETWORK;
 use super::question::{Choice, Question, Values};
-use super::{MACHINES, QuestionContext, Wizard};
+use super::{MACHINES, QuestionContext, Wizard, live};
 use crate::answers::Connection;
 use crate::answers::load::net;
 use crate::pair::facts::Facts;
@@ -26,6 +26,9 @@ const CABLE: &str = "@cable";
 pub(super) fn facts_with_planned_addresses(draft: &Draft, facts: &[Facts; 2]) -> [Facts; 2] {
     let mut facts = facts.clone();
     for (n, facts) in facts.iter_mut().enumerate() {
+        if facts.is_live {
+            live::as_installed(facts);
+        }
         for index in 0..draft.count(&format!("nodes[{n}].interfaces")) {
             let get = |key: &str| draft.get(&format!("nodes[{n}].interfaces[{index}].{key}"));
             let link = facts.links.iter_mut().find(|link| Some(&link.name) == get("name").as_ref());
@@ -43,7 +46,9 @@ pub(super) fn addresses(known: &QuestionContext<'_>) -> Option<Question> {
     if known.draft.has("nodes[0].address") || !known.facts.iter().all(|facts| facts.setup.has_ifupdown) {
         return None;
     }
-    let leased = |n: usize| known.facts[n].links.iter().find_map(|link| instead_of_lease(known, n, link));
+    let leased = |n: usize| {
+        known.facts[n].links.iter().find_map(|link| instead_of_lease(known, n, link)).or_else(|| live::address(known, n))
+    };
     if known.draft.machines() == 1 {
         return leased(0);
     }
@@ -51,7 +56,7 @@ pub(super) fn addresses(known: &QuestionContext<'_>) -> Option<Question> {
 }
 
 /// Returns a function that builds the values for the next entry in a node's `interfaces`.
-fn item(known: &QuestionContext<'_>, n: usize) -> impl Fn(&str, String, Option<Ipv4Addr>) -> Values + use<> {
+pub(super) fn item(known: &QuestionContext<'_>, n: usize) -> impl Fn(&str, String, Option<Ipv4Addr>) -> Values + use<> {
     let list = format!("nodes[{n}].interfaces");
     let path = format!("{list}[{}]", known.draft.count(&list));
     move |card: &str, cidr: String, gateway: Option<Ipv4Addr>| {
@@ -74,7 +79,7 @@ fn instead_of_lease(known: &QuestionContext<'_>, n: usize, link: &Link) -> Optio
     }
     let is_here =
         known.draft.get(&format!("nodes[{n}].ssh")).is_some_and(|ssh| net::reach(&ssh) == Ok(Connection::Local));
-    let other = if is_here {
+    let other = if is_here && !known.facts[n].is_live {
         "another one; only at its console, since your SSH session would end"
     } else {
         "another one, outside the range of the DHCP server"
@@ -240,7 +245,7 @@ impl Wizard<'_> {
         };
         // The search is slow, so a change of another setting does not repeat it.
         if self.cables.is_none() || self.history.was_asked() {
-            let cards = idle_interfaces(facts);
+            let cards = idle_interfaces(&facts_with_planned_addresses(&self.draft, facts));
             let found = self.wait("looking for a cable", |machines| machines.find_cables([&first, &second], &cards))?;
             let why = match &found {
                 Ok(cables) if !cables.is_empty() => None,

@@ -1,9 +1,10 @@
 //! Questions about the devices that DRBD mirrors, chosen from the devices found. A device that contains data must be
 //! confirmed by its serial number.
 
-use super::QuestionContext;
 use super::question::{Choice, ChoiceEffect, Question, Values};
+use super::{QuestionContext, system};
 use crate::answers::Create;
+use crate::answers::system::VM_DEVICE;
 use crate::pair::device::{MIN_SIZE, bytes, is_unique_serial};
 use crate::pair::facts::disk::{Content, Disk, stable_path};
 use crate::pair::lvm::GROUP;
@@ -29,7 +30,9 @@ pub(super) fn devices(known: &QuestionContext<'_>) -> Option<Question> {
             } else {
                 format!("Which device of {} is mirrored by DRBD?", known.name(n))
             };
-            let choices = choices(known, n);
+            let mut choices = choices(known, n);
+            // A disk that was left out of the system is probably meant for the VMs.
+            choices.extend(system::rest_of_disks(known, n));
             let why = known.step("partition", "nodes[].device");
             if choices.iter().any(Choice::is_enabled) {
                 let is_obvious = is_only_free_space(&choices);
@@ -70,12 +73,12 @@ pub(super) fn devices(known: &QuestionContext<'_>) -> Option<Question> {
 /// may hold data that is not recognised.
 fn is_only_free_space(choices: &[Choice]) -> bool {
     let usable: Vec<&Choice> = choices.iter().filter(|choice| choice.is_enabled()).collect();
-    let is_made = |(path, value): &(String, String)| path.starts_with("@device:") && value == "made";
+    let is_made = |(path, value): &(String, String)| path.starts_with("@device:") && value == "made" || value == VM_DEVICE;
     matches!(usable[..], [Choice { take: ChoiceEffect::Values(values), .. }] if values.iter().any(is_made))
 }
 
 /// Describes a disk: `sda, 500 GiB Samsung SSD 870, S/N S5Y1`.
-fn describe(disk: &Disk) -> String {
+pub(super) fn describe(disk: &Disk) -> String {
     let mut words = format!("{}, {}", disk.name, bytes(disk.bytes));
     if !disk.model.is_empty() {
         words.push_str(&format!(" {}", disk.model));
@@ -108,7 +111,7 @@ fn choices(known: &QuestionContext<'_>, n: usize) -> Vec<Choice> {
     let take = |device: String, is: &str| -> Values {
         vec![(format!("nodes[{n}].device"), device), (format!("@device:{n}"), is.to_owned())]
     };
-    for disk in &known.facts[n].disks {
+    for disk in known.facts[n].disks.iter().filter(|disk| !system::is_taken(known, n, disk)) {
         let mut offer = |label: String, device: String, size: u64, content: &Content, uses: &[String]| {
             if let Some(why) = obstacle(disk, size, uses) {
                 return not.push(Choice::disabled(label, why));

@@ -1,6 +1,7 @@
 //! How the wizard accesses the machines, before there is a plan and before they have names.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
@@ -10,6 +11,8 @@ use crate::answers::design::Design;
 use crate::answers::{Connection, load};
 use crate::diagnosis::preflight::asked;
 use crate::node::host_key::{self, HostKey, KeyStatus};
+use crate::node::live::{self, Banner, Code};
+use crate::plan::action::system_disks::{Inspection, Loss};
 use crate::node::local::Local;
 use crate::node::ssh::Ssh;
 use crate::node::target::Target;
@@ -41,7 +44,7 @@ pub enum Protocol {
     Unknown,
 }
 
-/// The wizard's operations on the machines. Only [`Machines::copy_key`] and [`Machines::find_cables`] change anything
+/// The wizard's operations on the machines. Only [`Machines::copy_key`], [`Machines::log_in_with_code`] and [`Machines::find_cables`] change anything
 /// on a machine, and only after the user has agreed. A search on interfaces that are already up changes nothing.
 pub trait Machines {
     /// Whether a machine's host key is known.
@@ -61,6 +64,15 @@ pub trait Machines {
 
     /// Logs in with a password and copies the user's SSH key to the account `to`. Creates a key first if there is none.
     fn copy_key(&mut self, reach: &Connection, to: Account) -> Result<()>;
+
+    /// Whether the machine runs hapair's live system.
+    fn is_live(&self, reach: &Connection) -> bool;
+
+    /// Verifies a live system with its one-time code, and installs the user's SSH key there. Returns the host key's fingerprint.
+    fn log_in_with_code(&mut self, reach: &Connection, code: &Code) -> Result<String>;
+
+    /// What the installation of a system would destroy on the live system's disk with this serial number.
+    fn inspect_disk(&mut self, reach: &Connection, serial: &str) -> Option<Loss>;
 
     /// Detects the protocol of the BMC at `address`, by probing from the machine `from` without a password.
     fn probe_bmc(&mut self, from: &Connection, address: &str) -> Protocol;
@@ -157,6 +169,18 @@ impl Machines for RealMachines {
             target.key = Some(login::make_key()?);
         }
         if to == Account::Root { login::copy_key_to_root(&target) } else { login::copy_key(&target) }
+    }
+
+    fn is_live(&self, reach: &Connection) -> bool {
+        self.target(reach).map_or_else(|| Path::new(live::MARKER).exists(), |target| Banner::of(&target).is_some())
+    }
+
+    fn log_in_with_code(&mut self, reach: &Connection, code: &Code) -> Result<String> {
+        Ok(live::log_in(&self.target(reach).context("this machine needs no code")?, code)?.fingerprint)
+    }
+
+    fn inspect_disk(&mut self, reach: &Connection, serial: &str) -> Option<Loss> {
+        Inspection::new(&self.transport(reach).exec(&Inspection::read(serial)).ok()?).loss(serial)
     }
 
     fn probe_bmc(&mut self, from: &Connection, address: &str) -> Protocol {

@@ -6,6 +6,7 @@ use console::measure_text_width;
 use super::picture::{Side, Wire, picture};
 use super::sheet::heading;
 use crate::answers::{InitialSync, Layout, NodeAnswers, SyncRate, VmSource};
+use crate::answers::system::VM_DEVICE;
 use crate::change::Risk;
 use crate::diagnosis::preflight;
 use crate::node::{At, Pair};
@@ -269,6 +270,7 @@ fn short_device_name(node: &NodeAnswers, facts: &Facts) -> String {
             }
             _ => disk.name.clone(),
         },
+        None if node.device == VM_DEVICE => "rest of the system disks".to_owned(),
         None => node.volume_group.as_ref().map_or_else(|| node.device.clone(), |group| format!("{group}/hapair")),
     }
 }

@@ -4,6 +4,7 @@
 mod design;
 mod fakes;
 mod fresh;
+mod live;
 mod logins;
 mod proposals;
 

@@ -1,7 +1,7 @@
 //! Questions about the virtual machines.
 
 use super::question::{Choice, Question};
-use super::{QuestionContext, bridges, cloud, design, disks};
+use super::{QuestionContext, bridges, cloud, design, disks, live};
 use crate::answers::edit::EMPTY_LIST;
 use crate::answers::load::form;
 
@@ -53,7 +53,7 @@ pub(super) fn vms(known: &QuestionContext<'_>) -> Option<Question> {
     if let Some(question) = count.checked_sub(1).and_then(|last| next_vm_question(known, last)) {
         return Some(question);
     }
-    let (text, choices) = match draft.get("@vms").as_deref() {
+    let (text, mut choices) = match draft.get("@vms").as_deref() {
         Some("none" | "enough") => return None,
         Some(more) if more == format!("more:{count}") => return Some(name(known, count)),
         _ if count == 0 => (
@@ -74,6 +74,10 @@ pub(super) fn vms(known: &QuestionContext<'_>) -> Option<Question> {
             ],
         ),
     };
+    // The proposed VM would be made from a cloud image, which has to be downloaded.
+    if count == 0 && live::is_offline(known) {
+        choices.reverse();
+    }
     // Somebody who brings a file has probably left the VMs out for a reason.
     let question = Question::choose(format!("@vms:{count}"), PART, text, choices)
         .proposed_if(known.new || count > 0, if count == 0 { "First VM" } else { "Another VM" });

@@ -58,6 +58,18 @@ impl Machines for MockMachines {
         self.copied.push(host(reach));
         Ok(())
     }
+    fn is_live(&self, _: &Connection) -> bool {
+        false
+    }
+
+    fn log_in_with_code(&mut self, _: &Connection, _: &hapair::node::live::Code) -> anyhow::Result<String> {
+        anyhow::bail!("these machines have a system")
+    }
+
+    fn inspect_disk(&mut self, _: &Connection, _: &str) -> Option<hapair::plan::action::system_disks::Loss> {
+        None
+    }
+
     fn probe_bmc(&mut self, _: &Connection, _: &str) -> Protocol {
         Protocol::Ipmi
     }

@@ -19,6 +19,7 @@ pub(super) struct FakeMachines {
 }
 
 pub(super) const KEY: &str = "SHA256:9w0vY0cZf0v4yU5cN1xqk5Y0D1lq3m2u8a7s6d5f4g3";
+pub(super) const CODE: &str = "1234-5678-9012-3456";
 pub(super) const PUBLIC: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@desk";
 
@@ -33,7 +34,7 @@ impl Machines for FakeMachines {
             HostKey { kind: "ssh-ed25519".to_owned(), fingerprint: KEY.to_owned(), line: String::new(), marker: None };
         // A second key, which nobody compares.
         let other = HostKey { kind: "ssh-rsa".to_owned(), fingerprint: "SHA256:other".to_owned(), ..key.clone() };
-        Ok(if self.strange { KeyStatus::Unknown(vec![key, other]) } else { KeyStatus::Known })
+        Ok(if self.strange && *reach != Connection::Local { KeyStatus::Unknown(vec![key, other]) } else { KeyStatus::Known })
     }
 
     fn accept(&mut self, _: &Connection, key: &HostKey) -> Result<(), TransportError> {
@@ -64,6 +65,21 @@ impl Machines for FakeMachines {
     fn copy_key(&mut self, reach: &Connection, to: machines::Account) -> anyhow::Result<()> {
         self.copied.push(format!("{reach} {to:?}"));
         Ok(())
+    }
+
+    fn is_live(&self, _: &Connection) -> bool {
+        self.facts[0].is_live
+    }
+
+    fn log_in_with_code(&mut self, _: &Connection, code: &crate::node::live::Code) -> anyhow::Result<String> {
+        anyhow::ensure!(code.grouped() == CODE, "that is not the code of the server");
+        Ok(KEY.to_owned())
+    }
+
+    fn inspect_disk(&mut self, _: &Connection, serial: &str) -> Option<crate::plan::action::system_disks::Loss> {
+        let disk = self.facts.iter().flat_map(|facts| &facts.disks).find(|disk| disk.serial == serial)?;
+        let loss = crate::plan::action::system_disks::Loss { what: "partitions".to_owned(), consent: serial.to_owned() };
+        (!disk.table.is_empty()).then_some(loss)
     }
 
     fn probe_bmc(&mut self, _: &Connection, _: &str) -> machines::Protocol {

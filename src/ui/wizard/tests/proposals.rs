@@ -6,7 +6,7 @@ use crate::answers::{Answers, StaticAddress};
 /// The number of passwords that ssh and su ask for when the SSH key is installed on a machine.
 const PASSWORDS: usize = 2;
 
-const SERVICES: [(&str, Act); 4] = [
+pub(super) const SERVICES: [(&str, Act); 4] = [
     ("@alerts", Say("admin@example.org")),
     ("alerts.smtp", Say("smtp://mail.example.org")),
     ("@backup", Say("/mnt/backup")),
