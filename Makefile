@@ -28,13 +28,15 @@
 # make bench-ocfs2   one of those: a failover with OCFS2, with `timing: fast` and `patient`, on a saved pair (a quarter of an hour)
 # make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic
 # make bench-dozen   one of those: adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
+# make bench-bare    one of those: from power-on to an installed system, with hapair's image and with Debian's installer (an hour emulated)
+# make bare NAME=a   a proof of tests/bare, on two QEMU servers with blank disks: console, unattended, refusals or replace (up to an hour emulated)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
 #                    TARGET=check|tests|test|rehearse|try-install
 # make deb           the package, target/debian/hapair_*.deb: built on Debian 12 it installs on Debian 12 and 13 and Ubuntu 24.04
 # make try-deb       installs it in a new Debian 12 and 13, begins the wizard and removes it
 # make try-install   without a package: `cargo install --git`, and a rehearsal from another folder
-# make release       the package, the sources and their checksums, in target/dist/; of any commit
+# make release       the package, the bootable image, the sources and their checksums, in target/dist/; of any commit
 # make screenshots   pictures of `hapair web` on simulated nodes, in target/tmp/screenshots; one of them is the README's
 # make deny          licences and bans of the dependencies
 
@@ -153,6 +155,12 @@ machines:
 	$(BUILD)
 	KEEP=1 tests/lab/run --command true
 
+bare:
+	tests/tools bare
+	tests/lab/redfish-tools
+	$(BUILD)
+	tests/bare/run $(NAME)
+
 drill:
 	tests/tools rehearse
 	tests/rehearsal/run --engine uml --layout $(LAYOUT) --preinstalled --drill --drill-report drill.html
@@ -185,6 +193,12 @@ bench: test-programs
 	$(BENCH_DOZEN)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/disks
 	LAYOUT=ocfs2 $(BENCH) tests/bench/disks
+	$(MAKE) bench-bare
+
+bench-bare:
+	tests/tools bare
+	$(CARGO) build --release
+	PROGRAM=$(abspath $(BUILT))/release/hapair tests/bench/bare
 
 bench-dozen:
 	tests/tools soak
@@ -252,5 +266,7 @@ release:
 	$(MAKE) deb
 	rm -rf target/dist && mkdir -p target/dist
 	cp $(BUILT)/debian/hapair_*.deb target/dist/
+	tests/tools image
+	$(BUILT)/release/hapair image --platform debian-12 --out target/dist/hapair-$(VERSION).iso
 	git archive --prefix=hapair-$(VERSION)/ --output=target/dist/hapair-$(VERSION).tar.gz HEAD
 	cd target/dist && sha256sum hapair* >SHA256SUMS && cat SHA256SUMS

@@ -272,9 +272,16 @@ fn node(args: &OperationArgs, target: &Target, ignore: &[String], order: NodeCom
         NodeCommand::Replace { node, host_key, disk, bmc, system } => {
             replace(&node, Replacement { part: Part::Machine, host_key, disk, bmc, system })
         }
-        NodeCommand::ReplaceDisk { node, disk } => {
-            replace(&node, Replacement { part: Part::Disk, host_key: None, disk, bmc: NewBmc::default(), system: NewSystem::default() })
-        }
+        NodeCommand::ReplaceDisk { node, disk } => replace(
+            &node,
+            Replacement {
+                part: Part::Disk,
+                host_key: None,
+                disk,
+                bmc: NewBmc::default(),
+                system: NewSystem::default(),
+            },
+        ),
     }
 }
 

@@ -17,7 +17,8 @@ variables: [ARGS, AWAY, CASES, CUTS, EVENTS, FRESH, FROM, GENERATED, GUESTS, HAR
 
 groups:
   ENGINE: [src/node, src/run, src/change.rs, src/folder.rs, src/random.rs]
-  INSTALL: [steps/0*, steps/10*, steps/11*, steps/12-*, steps/12b*, steps/13*, steps/14*, steps/15*, steps/16*, steps/17-*, steps/17c*,
+  INSTALL: [steps/00*, steps/01*, steps/02*, steps/03*, steps/04*, steps/05*, steps/06*, steps/07*, steps/08*, steps/09*,
+    steps/10*, steps/11*, steps/12-*, steps/12b*, steps/13*, steps/14*, steps/15*, steps/16*, steps/17-*, steps/17c*,
     steps/17d*, steps/17e*, steps/17f*, steps/17g*, steps/18*, steps/platform, src/plan, src/command/install, src/pair/device, src/pair/facts,
     src/pair/lvm]
   FENCING: [src/pair/fencing, src/plan/action/fencing*, src/command/prove, templates/cib/fencing*, templates/corosync/corosync.conf,
@@ -59,6 +60,8 @@ groups:
   BACKUP: [src/features/backup, src/command/vm/copy, steps/17b*, steps/operations/backup*, steps/operations/restore_note.sh, templates/backup]
   COPIES: [src/features/copies, steps/17f*, steps/operations/recover-copies*, steps/operations/repair_copies.sh, templates/drbd/copies*,
     templates/alerts/verify*]
+  IMAGE: [src/features/image, src/answers/system, src/command/system, src/command/bootstrap, src/node/live, src/run/setup/live, src/cache.rs,
+    src/plan/action/system*, src/plan/variables/system, src/diagnosis/preflight/live, steps/0-*, steps/platform, templates/system]
   IMPORT: [src/features/import, steps/operations/vm-import*]
   UPS: [src/features/ups, steps/17h*, steps/operations/ups*, templates/ups]
   WITNESS: [src/features/witness, steps/12a*, templates/corosync/heuristics*, templates/boot/qdevice*, templates/boot/votes*,
@@ -85,6 +88,10 @@ pairs:
     about: In addition to the software on the User-Mode Linux machines, these machines have GRUB, nftables, and Xen or KVM. When QEMU 10.0.2
       emulates the machines, Xen's guests are PV guests, and are stopped and restarted instead of live-migrated.
     inputs: [src/lab, tests/lab, tests/rehearsal]
+  - name: bare
+    title: On two QEMU servers with blank disks
+    about: The servers boot from hapair's image, and reach only each other, their simulated BMCs and the proof. They run Debian 12 with KVM.
+    inputs: [tests/bare]
 
 proofs:
   - name: test
@@ -691,6 +698,35 @@ proofs:
       tests/rehearsal/run --engine qemu --preinstalled --answers tests/answers/good/kvm-per-vm.yaml --platform debian-13
     inputs: [INSTALL, PER_VM, templates/network]
     minutes: 28
+  - name: bare-unattended
+    part_of: [release-set]
+    claim: hapair boots both servers through Redfish (sushy-tools), one with Secure Boot and one with a BIOS, and installs Debian on RAID 1
+      although the power fails in each step; either disk boots alone after the kernel and GRUB were set up again; the pair's guest keeps its synced
+      records through a failover
+    pair: bare
+    command: make bare NAME=unattended
+    inputs: [IMAGE, src/file_server.rs, src/pair/fencing/redfish]
+    minutes: 55
+  - name: bare-console
+    claim: the wizard on one server's serial console installs a pair from USB sticks, without DHCP, and continues across the reboots with the
+      sticks left in; the pair's guest keeps its synced records through a failover
+    pair: bare
+    command: make bare NAME=console
+    inputs: [IMAGE, WIZARD, src/run/continuation]
+    minutes: 45
+  - name: bare-refusals
+    claim: two servers that claim one node, a disk with data, the stick, a small disk, a wrong or used code and a network card without firmware are
+      refused with their cause, and no disk changes
+    pair: bare
+    command: make bare NAME=refusals
+    inputs: [IMAGE]
+    minutes: 8
+  - name: bare-replace
+    claim: a server with a blank disk that was booted from the image replaces a node, and the guest keeps running
+    pair: bare
+    command: make bare NAME=replace
+    inputs: [IMAGE, src/command/replace]
+    minutes: 60
   - name: own-kernel
     claim: under KVM and AppArmor, a guest with UEFI, a TPM and a CD keeps running through a live migration and an `update` to a new kernel; on a
       host without KVM, set `QEMU=PATH` to [a patched QEMU 10.0](rehearsal.md#qemu-without-kvm)

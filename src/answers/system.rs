@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::load::read::{Reader, Section};
 use super::load::{net, size, value};
 use super::written::File;
-use super::{Answers, Connection, NodeAnswers, Secret};
+use super::{Answers, Connection, MASK, NodeAnswers, Secret};
 
 /// The rest of the system disks, which stores the VMs. A udev rule gives the partition or the RAID this name.
 pub const VM_DEVICE: &str = "/dev/disk/by-id/hapair-vms";
@@ -37,10 +37,10 @@ impl System {
     }
 }
 
-/// Whether the text is a hash that Debian's login accepts, or a reference to a secret that has not been read.
+/// Whether the text is a hash that Debian's login accepts, or stands for a secret that has not been read.
 fn is_password_hash(text: &str) -> bool {
     let is_hash = ["$y$", "$6$", "$5$", "$2b$"].iter().any(|method| text.starts_with(method));
-    is_hash && value::is_alphanumeric_or(text, "$./=") || super::load::secret::is_reference(text)
+    is_hash && value::is_alphanumeric_or(text, "$./=") || text == MASK || super::load::secret::is_reference(text)
 }
 
 impl Reader<'_> {

@@ -176,7 +176,8 @@ fn install_system(session: &Session<'_>, run: &Run<'_>, runner: &Runner<'_>) -> 
     plan.steps.retain(|it| it.step.installs_system() && wanted.as_ref().is_none_or(|ids| ids.contains(&it.step.id)));
     let summary = goes_on.then(|| "Debian is installed; the install goes on.".to_owned());
     let continuation = if goes_on { system::continuation(session)? } else { None };
-    let mut operation = Operation { is_on_live_system: true, continuation: continuation.clone(), ..Operation::new(plan, summary) };
+    let mut operation =
+        Operation { is_on_live_system: true, continuation: continuation.clone(), ..Operation::new(plan, summary) };
     operation.preflight = Some(Box::new(|| {
         check(session, false, &[], None, &|text| runner.note(text))?;
         if run.options.dry_run { Ok(()) } else { system::begin(session, continuation.as_ref()) }

@@ -55,20 +55,22 @@ fn wait_for(setup: &Setup, at: At, cancel: &Cancel) -> Result<bool> {
     let (node, began) = (&setup.answers.nodes[at], Instant::now());
     let mut is_told = false;
     loop {
-        let lost = match setup.try_logins()?[at].take() {
+        match setup.try_logins()?[at] {
             None => return Ok(false),
-            Some(lost @ (TransportError::Unreachable(_) | TransportError::Dropped(_))) => lost,
+            Some(TransportError::Unreachable(_) | TransportError::Dropped(_)) => {}
             Some(_) => return Ok(true),
-        };
+        }
         // A failure at the first of two addresses hides a live system at the second.
         if node.initial_ssh.as_ref().and_then(|it| Banner::of(&setup.target_of(it)?)).is_some() {
             std::thread::sleep(RETRY_INTERVAL);
             return Ok(setup.try_logins()?[at].is_some());
         }
         if setup.noted_live_system(node).is_none() || began.elapsed() > BOOT_LIMIT {
-            let next =
-                "boot the server from hapair's image; its console shows its addresses, or why it has none".to_owned();
-            return Err(Failure { next, ..unreachable(&node.name, &lost) }.into());
+            print_message(&format!(
+                "{}: if the server runs from hapair's image, its console shows its addresses, or why it has none",
+                node.name
+            ));
+            return Ok(false);
         }
         if cancel.requested() {
             return Err(
@@ -104,8 +106,7 @@ pub(super) fn log_in(setup: &Setup, node: &NodeAnswers, target: &Target) -> Resu
         }
     };
     crate::run::state::make(&setup.state)?;
-    let key =
-        live::log_in(target, &code).map_err(|error| failure(format!("{error:#}"), "repeat the command"))?;
+    let key = live::log_in(target, &code).map_err(|error| failure(format!("{error:#}"), "repeat the command"))?;
     // The installed system keeps the key, perhaps at another address.
     if let Some(later) = setup.target(node) {
         host_key::replace(&later, &key).map_err(|lost| unreachable(&node.name, &lost))?;
@@ -132,7 +133,10 @@ pub(super) fn begin(session: &Session<'_>, continuation: Option<&Cmd>) -> Result
         } else if let Some(cmd) = continuation {
             // The step `system-files` copies the unit, so that the install also continues after a power failure.
             let output = node.exec(cmd).map_err(|lost| unreachable(&node.name, &lost))?;
-            anyhow::ensure!(output.ok(), failed(Some(&node.name), output.errors(), "correct that, and repeat the command"));
+            anyhow::ensure!(
+                output.ok(),
+                failed(Some(&node.name), output.errors(), "correct that, and repeat the command")
+            );
         }
     }
     Ok(())

@@ -53,7 +53,9 @@ pub(super) fn text(setup: &Setup, view: &View<'_>) -> String {
         erased
             .extend(named.map(|(node, disk)| format!("everything on {} of {} (disk {disk})", node.device, node.name)));
         for node in &setup.answers.nodes {
-            erased.extend(node.erase_system_disks.iter().map(|disk| format!("everything on the disk {disk} of {}", node.name)));
+            erased.extend(
+                node.erase_system_disks.iter().map(|disk| format!("everything on the disk {disk} of {}", node.name)),
+            );
         }
     }
     if erased.is_empty() {

@@ -74,14 +74,23 @@ impl NewSystem {
     }
 
     /// Installs the system unless the machine already runs it. Continues with the answers that have the machine's host key.
-    pub(super) fn install(&self, next: Setup, at: At, command: &str, options: &Options<'_>) -> Result<ControlFlow<u8, Setup>> {
+    pub(super) fn install(
+        &self,
+        next: Setup,
+        at: At,
+        command: &str,
+        options: &Options<'_>,
+    ) -> Result<ControlFlow<u8, Setup>> {
         let name = next.answers.nodes[at].name.clone();
         if options.dry_run {
             let disks = self.system_disk.join(" and ");
-            print_message(&format!("Debian would be installed on {disks}. Then all data would be copied to {name}, which would be fenced once."));
+            print_message(&format!(
+                "Debian would be installed on {disks}. Then all data would be copied to {name}, which would be fenced once."
+            ));
             return Ok(ControlFlow::Break(exit::DONE));
         }
-        let live = self.live_address.map(|it| Connection::Ssh { user: "root".to_owned(), host: it.to_string(), port: None });
+        let live =
+            self.live_address.map(|it| Connection::Ssh { user: "root".to_owned(), host: it.to_string(), port: None });
         // The live system's address is not stored, because the machine loses it with the reboot.
         let prepared = |setup: Setup| -> Result<Setup> {
             let mut setup = system::with_noted_key(setup, at)?;
@@ -91,7 +100,8 @@ impl NewSystem {
         let mut next = prepared(next)?;
         if next.try_logins()?[at].is_some() {
             let node = &next.answers.nodes[at];
-            let target = next.target_of(live.as_ref().unwrap_or(&node.ssh)).context("run this command on another machine")?;
+            let target =
+                next.target_of(live.as_ref().unwrap_or(&node.ssh)).context("run this command on another machine")?;
             system::log_in(&next, node, &target)?;
             next = prepared(next.edited(next.text()?, None)?)?;
         }
@@ -117,8 +127,14 @@ impl NewSystem {
         if let Some((new, old)) = new.zip(facts[at.peer()].size(&peer.device, answers.storage.create))
             && new < old - old / 100
         {
-            let what = format!("the system would leave {} for the VMs, but {} has {}", bytes(new), peer.name, bytes(old));
-            return Err(refused(Some(&answers.nodes[at].name), what, "use larger disks, or name another disk with --device").into());
+            let what =
+                format!("the system would leave {} for the VMs, but {} has {}", bytes(new), peer.name, bytes(old));
+            return Err(refused(
+                Some(&answers.nodes[at].name),
+                what,
+                "use larger disks, or name another disk with --device",
+            )
+            .into());
         }
         Ok(())
     }

@@ -96,7 +96,12 @@ pub fn run(options: &Options, global_options: &GlobalOptions) -> Result<()> {
     let platform = choose_platform(named.as_deref(), &catalog)?;
     let packages = Packages::of(&platform, &catalog, &options.packages)?;
     let output = bootstrap::new_output(&options.out)?;
-    bootstrap::require(&[("mmdebstrap", "mmdebstrap"), ("tar2sqfs", "squashfs-tools-ng"), ("xorriso", "xorriso"), ("cpio", "cpio")])?;
+    bootstrap::require(&[
+        ("mmdebstrap", "mmdebstrap"),
+        ("tar2sqfs", "squashfs-tools-ng"),
+        ("xorriso", "xorriso"),
+        ("cpio", "cpio"),
+    ])?;
     ensure!(
         cfg!(target_arch = "x86_64"),
         refused(None, "the image needs a hapair for amd64".to_owned(), "build it on an amd64 computer")
@@ -161,7 +166,9 @@ fn write_image(tree: &Path, mut files: Vec<(&str, Vec<u8>)>, out: &Path) -> Resu
         ("initramfs/scripts/hapair", include_str!("mount_root.sh").to_owned()),
     ];
     let for_boot = for_boot.map(|(path, text)| (path.to_owned(), text.into_bytes()));
-    for (path, content) in files.into_iter().map(|(path, content)| (format!("live/root/{path}"), content)).chain(for_boot) {
+    for (path, content) in
+        files.into_iter().map(|(path, content)| (format!("live/root/{path}"), content)).chain(for_boot)
+    {
         let path = own.path().join(path);
         fs::create_dir_all(crate::run::atomic::folder(&path))?;
         fs::write(path, content)?;

@@ -108,8 +108,7 @@ fn build(packages: &Packages, folder: &Path, progress: &dyn Fn(&str)) -> Result<
     let (cached, scratch) =
         (packages.cached.join("\n"), std::env::var("TMPDIR").unwrap_or_else(|_| "/var/tmp".to_owned()));
     // With INITRD, the kernel's package leaves the initramfs to tree.sh.
-    let environment =
-        [("TREE", TREE), ("CACHED", &cached), ("TMPDIR", &scratch), ("INITRD", "No")];
+    let environment = [("TREE", TREE), ("CACHED", &cached), ("TMPDIR", &scratch), ("INITRD", "No")];
     let mut running = Process::new(words).env(environment).folder(folder).start()?;
     let mut last = VecDeque::new();
     for line in (&mut running.output).split(b'\n') {

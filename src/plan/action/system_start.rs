@@ -36,7 +36,9 @@ impl Act for SystemStart {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        let script = format!("if [ ! -e {MARKER} ]; then echo installed; elif [ -d {NOTES} ]; then echo live; else echo just-booted; fi");
+        let script = format!(
+            "if [ ! -e {MARKER} ]; then echo installed; elif [ -d {NOTES} ]; then echo live; else echo just-booted; fi"
+        );
         vec![Cmd::read_sh(&script, [""; 0])]
     }
 
@@ -45,7 +47,10 @@ impl Act for SystemStart {
         if states == ["installed"; 2] {
             State::Satisfied
         } else if seen.memory.boot_before[self.last()].is_some() && states.iter().any(|state| state == "just-booted") {
-            State::failed("a server has started the live system again", "remove its stick or virtual CD, and reboot the server")
+            State::failed(
+                "a server has started the live system again",
+                "remove its stick or virtual CD, and reboot the server",
+            )
         } else {
             State::Drift(Change::new(self.title()).risk(Risk::Reboots))
         }

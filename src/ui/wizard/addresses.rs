@@ -47,7 +47,11 @@ pub(super) fn addresses(known: &QuestionContext<'_>) -> Option<Question> {
         return None;
     }
     let leased = |n: usize| {
-        known.facts[n].links.iter().find_map(|link| instead_of_lease(known, n, link)).or_else(|| live::address(known, n))
+        known.facts[n]
+            .links
+            .iter()
+            .find_map(|link| instead_of_lease(known, n, link))
+            .or_else(|| live::address(known, n))
     };
     if known.draft.machines() == 1 {
         return leased(0);

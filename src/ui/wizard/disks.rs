@@ -73,7 +73,8 @@ pub(super) fn devices(known: &QuestionContext<'_>) -> Option<Question> {
 /// may hold data that is not recognised.
 fn is_only_free_space(choices: &[Choice]) -> bool {
     let usable: Vec<&Choice> = choices.iter().filter(|choice| choice.is_enabled()).collect();
-    let is_made = |(path, value): &(String, String)| path.starts_with("@device:") && value == "made" || value == VM_DEVICE;
+    let is_made =
+        |(path, value): &(String, String)| path.starts_with("@device:") && value == "made" || value == VM_DEVICE;
     matches!(usable[..], [Choice { take: ChoiceEffect::Values(values), .. }] if values.iter().any(is_made))
 }
 

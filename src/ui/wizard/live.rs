@@ -75,17 +75,24 @@ pub(super) fn address(known: &QuestionContext<'_>, n: usize) -> Option<Question>
         };
         let choices: Vec<Choice> = links.iter().enumerate().map(choice).collect();
         let text = format!("Which network interface connects {name} to your network?");
-        let hint = "The VMs, the BMCs and your own computer are in that network. A cable between the two servers comes next.";
-        let question = Question::choose(&note, NETWORK, text, choices).proposed_if(is_obvious, format!("Interface of {name}"));
+        let hint =
+            "The VMs, the BMCs and your own computer are in that network. A cable between the two servers comes next.";
+        let question =
+            Question::choose(&note, NETWORK, text, choices).proposed_if(is_obvious, format!("Interface of {name}"));
         return links.first().map(|_| question.because((hint.to_owned(), why("name").1)));
     };
     if !draft.has(&own) {
         let next = first("address").and_then(|cidr| net::cidr(&cidr).ok());
-        let next = next.map(|(address, prefix)| format!("{}/{prefix}", Ipv4Addr::from_bits(address.to_bits().saturating_add(1))));
+        let next = next
+            .map(|(address, prefix)| format!("{}/{prefix}", Ipv4Addr::from_bits(address.to_bits().saturating_add(1))));
         let (item, gateway) = (item(known, n), first("gateway").and_then(|it| it.parse().ok()));
         let check = move |typed: &str| net::cidr(typed).map(|_| item(&card, typed.to_owned(), gateway));
         let text = format!("Address of {name} in your network, such as 192.0.2.1/24");
-        let hint = if n == 0 { "The other server gets the next address; the review can change that.".to_owned() } else { why("address").0 };
+        let hint = if n == 0 {
+            "The other server gets the next address; the review can change that.".to_owned()
+        } else {
+            why("address").0
+        };
         let question = Question::checked(format!("{own}.address"), NETWORK, text, next, check);
         return Some(question.proposed(format!("Address of {name}")).because((hint, why("address").1)));
     }
@@ -104,10 +111,15 @@ pub(super) fn with_later_logins(mut draft: Draft, facts: &[Facts; 2]) -> Result<
     for n in (0..draft.machines()).filter(|n| facts[*n].is_live) {
         let key = |key: &str| format!("nodes[{n}].{key}");
         let planned = |index: usize| net::cidr(&draft.get(&key(&format!("interfaces[{index}].address")))?).ok();
-        let planned: Vec<String> = (0..draft.count(&key("interfaces"))).filter_map(planned).map(|it| it.0.to_string()).collect();
-        let Some(old @ Connection::Ssh { host, .. }) = &draft.get(&key("ssh")).and_then(|it| net::reach(&it).ok()) else { continue };
+        let planned: Vec<String> =
+            (0..draft.count(&key("interfaces"))).filter_map(planned).map(|it| it.0.to_string()).collect();
+        let Some(old @ Connection::Ssh { host, .. }) = &draft.get(&key("ssh")).and_then(|it| net::reach(&it).ok())
+        else {
+            continue;
+        };
         if let Some(address) = planned.first().filter(|_| !planned.contains(host) && !draft.has(&key("initial_ssh"))) {
-            draft = draft.with(&vec![(key("ssh"), format!("root@{address}")), (key("initial_ssh"), old.to_string())])?;
+            draft =
+                draft.with(&vec![(key("ssh"), format!("root@{address}")), (key("initial_ssh"), old.to_string())])?;
         }
     }
     Ok(draft)
@@ -116,7 +128,8 @@ pub(super) fn with_later_logins(mut draft: Draft, facts: &[Facts; 2]) -> Result<
 impl Wizard<'_> {
     /// Asks for the code of a live system until the login succeeds. The inner error is a message for the user.
     pub(super) fn log_in_with_code(&mut self, section: &str, reach: &Connection) -> Result<Result<(), String>> {
-        let check = |typed: &str| Code::parse(typed).map(|_| Vec::new()).map_err(|why| format!("Type it again: {why}."));
+        let check =
+            |typed: &str| Code::parse(typed).map(|_| Vec::new()).map_err(|why| format!("Type it again: {why}."));
         let question = Question::checked("@code", PART, "One-time code on that server's console", None, check).because((
             "The code proves to each of the two servers that it talks to the right one.".to_owned(),
             "hapair checks the server's SSH host key against the code before it sends anything. It then logs in with the \

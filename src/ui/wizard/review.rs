@@ -5,8 +5,8 @@ use console::measure_text_width;
 
 use super::picture::{Side, Wire, picture};
 use super::sheet::heading;
-use crate::answers::{InitialSync, Layout, NodeAnswers, SyncRate, VmSource};
 use crate::answers::system::VM_DEVICE;
+use crate::answers::{InitialSync, Layout, NodeAnswers, SyncRate, VmSource};
 use crate::change::Risk;
 use crate::diagnosis::preflight;
 use crate::node::{At, Pair};

@@ -59,25 +59,40 @@ fn disks(known: &QuestionContext<'_>, n: usize) -> Option<Question> {
     if known.draft.has(&key) {
         return None;
     }
-    let (mut usable, unusable): (Vec<&Disk>, Vec<&Disk>) = known.facts[n].disks.iter().partition(|it| obstacle(it).is_none());
+    let (mut usable, unusable): (Vec<&Disk>, Vec<&Disk>) =
+        known.facts[n].disks.iter().partition(|it| obstacle(it).is_none());
     // The smallest internal disks are most likely those that were bought for the system.
     usable.sort_by_key(|disk| (disk.transport == "usb", disk.bytes));
     let choice = |label: String, disks: &[&Disk]| {
-        Choice::values(label, disks.iter().enumerate().map(|(index, disk)| (format!("{key}[{index}]"), disk.serial.clone())).collect())
+        Choice::values(
+            label,
+            disks.iter().enumerate().map(|(index, disk)| (format!("{key}[{index}]"), disk.serial.clone())).collect(),
+        )
     };
-    let are_alike = |two: &&[&Disk]| two[0].bytes.abs_diff(two[1].bytes) < two[0].bytes / 10 && two[0].sector == two[1].sector;
+    let are_alike =
+        |two: &&[&Disk]| two[0].bytes.abs_diff(two[1].bytes) < two[0].bytes / 10 && two[0].sector == two[1].sector;
     let mirrors = usable.windows(2).filter(are_alike);
-    let mut choices: Vec<Choice> = mirrors.map(|two| choice(format!("RAID 1: {} and {}", describe(two[0]), describe(two[1])), two)).collect();
+    let mut choices: Vec<Choice> =
+        mirrors.map(|two| choice(format!("RAID 1: {} and {}", describe(two[0]), describe(two[1])), two)).collect();
     choices.extend(usable.iter().map(|disk| choice(describe(disk), &[disk])));
     choices.extend(unusable.iter().filter_map(|disk| Some(Choice::disabled(describe(disk), obstacle(disk)?))));
     let (name, why) = (known.name(n), known.step("system-disks", "nodes[].system_disks"));
     if usable.is_empty() {
-        let reasons: Vec<String> = unusable.iter().filter_map(|disk| Some(format!("{}: {}.", describe(disk), obstacle(disk)?))).collect();
-        let check = |_: &str| Err("Fit a disk, or create a volume in the RAID controller. Then quit with Ctrl-C, and start again.".to_owned());
-        return Some(Question::checked(key, PART, format!("{name} has no disk for a system"), None, check).because((reasons.join(" "), why.1)));
+        let reasons: Vec<String> =
+            unusable.iter().filter_map(|disk| Some(format!("{}: {}.", describe(disk), obstacle(disk)?))).collect();
+        let check = |_: &str| {
+            Err("Fit a disk, or create a volume in the RAID controller. Then quit with Ctrl-C, and start again."
+                .to_owned())
+        };
+        return Some(
+            Question::checked(key, PART, format!("{name} has no disk for a system"), None, check)
+                .because((reasons.join(" "), why.1)),
+        );
     }
-    let hint = "With RAID 1, the server survives the failure of either disk. The rest of the disks can store the VMs.".to_owned();
-    let question = Question::choose(key, PART, format!("On which disks should Debian be installed on {name}?"), choices);
+    let hint = "With RAID 1, the server survives the failure of either disk. The rest of the disks can store the VMs."
+        .to_owned();
+    let question =
+        Question::choose(key, PART, format!("On which disks should Debian be installed on {name}?"), choices);
     Some(question.proposed_if(false, format!("System disks of {name}")).because((hint, why.1)))
 }
 
@@ -88,20 +103,29 @@ fn consent(known: &QuestionContext<'_>, n: usize) -> Option<Question> {
         let note = known.draft.get(&loss_note(&serial))?;
         let (word, what) = note.split_once(' ').filter(|(word, _)| !given.iter().any(|it| it == word))?;
         let values = vec![(format!("nodes[{n}].erase_system_disks[{}]", given.len()), word.to_owned())];
-        let text = format!("The disk {serial} of {} holds {what}. To destroy that, type its serial number", known.name(n));
+        let text =
+            format!("The disk {serial} of {} holds {what}. To destroy that, type its serial number", known.name(n));
         let id = format!("nodes[{n}].erase_system_disks {serial}");
         let check = move |typed: &str| {
-            if typed == serial { Ok(values.clone()) } else { Err("That is not its serial number. Esc goes back to the disks.".to_owned()) }
+            if typed == serial {
+                Ok(values.clone())
+            } else {
+                Err("That is not its serial number. Esc goes back to the disks.".to_owned())
+            }
         };
         let hint = "The disk is erased only after the review.".to_owned();
-        Some(Question::checked(id, PART, text, None, check).because((hint, known.step("system-disks", "nodes[].erase_system_disks").1)))
+        Some(
+            Question::checked(id, PART, text, None, check)
+                .because((hint, known.step("system-disks", "nodes[].erase_system_disks").1)),
+        )
     })
 }
 
 /// The choice of the rest of the system disks as a node's device; `None` for a node without system disks.
 pub(super) fn rest_of_disks(known: &QuestionContext<'_>, n: usize) -> Option<Choice> {
     let serials = serials(known.draft, n, "system_disks");
-    let smallest = known.facts[n].disks.iter().filter(|disk| serials.contains(&disk.serial)).map(|disk| disk.bytes).min()?;
+    let smallest =
+        known.facts[n].disks.iter().filter(|disk| serials.contains(&disk.serial)).map(|disk| disk.bytes).min()?;
     let Requirement::Default(default) = fields::find("system.size")?.need else { return None };
     let root_mib = size::system(&known.draft.get("system.size").unwrap_or(default.to_owned())).ok()?;
     let label = format!("the rest of the system disks, {}", bytes(vm_space(smallest, root_mib)));
@@ -114,11 +138,13 @@ pub(super) fn rest_of_disks(known: &QuestionContext<'_>, n: usize) -> Option<Cho
 
 /// Whether a disk of a live system is out of the question as a device: a system disk, or the stick.
 pub(super) fn is_taken(known: &QuestionContext<'_>, n: usize, disk: &Disk) -> bool {
-    known.facts[n].is_live && (serials(known.draft, n, "system_disks").contains(&disk.serial) || obstacle(disk).is_some())
+    known.facts[n].is_live
+        && (serials(known.draft, n, "system_disks").contains(&disk.serial) || obstacle(disk).is_some())
 }
 
 fn name_server(known: &QuestionContext<'_>) -> Option<Question> {
-    let gateway = known.draft.get("nodes[0].interfaces[0].gateway").filter(|_| !known.draft.has("system.name_servers"))?;
+    let gateway =
+        known.draft.get("nodes[0].interfaces[0].gateway").filter(|_| !known.draft.has("system.name_servers"))?;
     let default = known.facts[0].setup.name_server.map_or(gateway, |address| address.to_string());
     let question = Question::text("system.name_servers[0]", PART, "Address of your DNS server", Some(default));
     Some(question.proposed("DNS server").because(known.step("system-files", "system.name_servers")))
@@ -155,7 +181,8 @@ fn password(known: &QuestionContext<'_>) -> Option<Question> {
             (HASH, "The password again", Arc::new(check))
         }
     };
-    let hint = "You log in with it at the console, which has the US keyboard layout. SSH accepts only keys for root.".to_owned();
+    let hint = "You log in with it at the console, which has the US keyboard layout. SSH accepts only keys for root."
+        .to_owned();
     Some(Question::new(id, PART, text, Kind::Secret { check }).because((hint, known.step("system-files", HASH).1)))
 }
 
@@ -167,7 +194,8 @@ impl Wizard<'_> {
             for serial in serials(&self.draft, n, "system_disks") {
                 if !self.draft.has(&loss_note(&serial)) {
                     // If the disk can't be read now, the review finds its data.
-                    let loss = self.wait(&format!("reading the disk {serial}"), |it| it.inspect_disk(&reach, &serial))?;
+                    let loss =
+                        self.wait(&format!("reading the disk {serial}"), |it| it.inspect_disk(&reach, &serial))?;
                     let note = loss.map(|loss| format!("{} {}", loss.consent, loss.what)).unwrap_or_default();
                     self.draft = self.draft.with(&vec![(loss_note(&serial), note)])?;
                 }

@@ -34,7 +34,11 @@ impl Machines for FakeMachines {
             HostKey { kind: "ssh-ed25519".to_owned(), fingerprint: KEY.to_owned(), line: String::new(), marker: None };
         // A second key, which nobody compares.
         let other = HostKey { kind: "ssh-rsa".to_owned(), fingerprint: "SHA256:other".to_owned(), ..key.clone() };
-        Ok(if self.strange && *reach != Connection::Local { KeyStatus::Unknown(vec![key, other]) } else { KeyStatus::Known })
+        Ok(if self.strange && *reach != Connection::Local {
+            KeyStatus::Unknown(vec![key, other])
+        } else {
+            KeyStatus::Known
+        })
     }
 
     fn accept(&mut self, _: &Connection, key: &HostKey) -> Result<(), TransportError> {
@@ -78,7 +82,8 @@ impl Machines for FakeMachines {
 
     fn inspect_disk(&mut self, _: &Connection, serial: &str) -> Option<crate::plan::action::system_disks::Loss> {
         let disk = self.facts.iter().flat_map(|facts| &facts.disks).find(|disk| disk.serial == serial)?;
-        let loss = crate::plan::action::system_disks::Loss { what: "partitions".to_owned(), consent: serial.to_owned() };
+        let loss =
+            crate::plan::action::system_disks::Loss { what: "partitions".to_owned(), consent: serial.to_owned() };
         (!disk.table.is_empty()).then_some(loss)
     }
 

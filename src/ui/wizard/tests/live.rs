@@ -18,9 +18,19 @@ fn servers() -> FakeMachines {
             addresses: vec![Address { address: [169, 254, card, last].into(), prefix: 16 }],
             ..Link::default()
         };
-        let disk = |name: &str| Disk { name: name.to_owned(), serial: format!("{name}{last}"), bytes: 500 << 30, ..Disk::default() };
+        let disk = |name: &str| Disk {
+            name: name.to_owned(),
+            serial: format!("{name}{last}"),
+            bytes: 500 << 30,
+            ..Disk::default()
+        };
         let stick = Disk { uses: vec!["mounted on /run/hapair-live/medium".to_owned()], ..disk("stick") };
-        *facts = Facts { is_live: true, links: vec![link(1), link(2)], disks: vec![stick, disk("a"), disk("b")], ..Facts::default() };
+        *facts = Facts {
+            is_live: true,
+            links: vec![link(1), link(2)],
+            disks: vec![stick, disk("a"), disk("b")],
+            ..Facts::default()
+        };
         facts.setup.has_ifupdown = true;
     }
     servers.cables.push_back(vec![Cable { cards: ["eno2".to_owned(), "eno2".to_owned()], others: 0 }]);
@@ -94,7 +104,8 @@ fn leases_become_the_addresses_of_the_new_systems() {
     let mut servers = servers();
     for (last, facts) in (1..).zip(&mut servers.facts) {
         let addresses = vec![Address { address: [192, 0, 2, last].into(), prefix: 24 }];
-        facts.links[0] = Link { addresses, dhcp: true, gateway: Some([192, 0, 2, 254].into()), ..facts.links[0].clone() };
+        facts.links[0] =
+            Link { addresses, dhcp: true, gateway: Some([192, 0, 2, 254].into()), ..facts.links[0].clone() };
     }
     let (answers, person) = answer(&mut servers, &[("nodes[1].ssh", Say("192.0.2.2")), ("@code", Say(CODE))]);
     assert_eq!(person.asked.len(), 14, "{:?}", person.asked);
