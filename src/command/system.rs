@@ -55,13 +55,14 @@ fn wait_for(setup: &Setup, at: At, cancel: &Cancel) -> Result<bool> {
     let (node, began) = (&setup.answers.nodes[at], Instant::now());
     let mut is_told = false;
     loop {
-        match setup.try_logins()?[at] {
+        let is_refused = match setup.try_logins()?[at] {
             None => return Ok(false),
-            Some(TransportError::Unreachable(_) | TransportError::Dropped(_)) => {}
-            Some(_) => return Ok(true),
-        }
-        // A failure at the first of two addresses hides a live system at the second.
-        if node.initial_ssh.as_ref().and_then(|it| Banner::of(&setup.target_of(it)?)).is_some() {
+            Some(TransportError::Unreachable(_) | TransportError::Dropped(_)) => false,
+            Some(_) => true,
+        };
+        // Only a second attempt counts. A server that came up during the first attempt has not been recognized by its
+        // disks, and a failure at the first of two addresses hides a live system at the second.
+        if is_refused || node.initial_ssh.as_ref().and_then(|it| Banner::of(&setup.target_of(it)?)).is_some() {
             std::thread::sleep(RETRY_INTERVAL);
             return Ok(setup.try_logins()?[at].is_some());
         }

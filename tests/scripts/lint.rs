@@ -25,6 +25,13 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "crashes": { "per_node": 3, "period": 3600, "period_in_words": "an hour" },
         "timing": { "fast": true },
         "quorum": { "resume_seconds": 230 },
+        "system": {
+            "disks": "A1 A2",
+            "root_mib": 32768,
+            "time_zone": "Etc/UTC",
+            "name_servers": ["192.0.2.53"],
+            "interfaces": [{ "name": "eno1", "address": "192.0.2.1/24", "gateway": "192.0.2.254" }],
+        },
     });
     for name in [
         "vm/agent.tera",
@@ -49,6 +56,13 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "drbd/copies.tera",
         "alerts/verify.tera",
         "web/setup.tera",
+        "system/disks.tera",
+        "system/copy.tera",
+        "system/configure.tera",
+        "system/loader.tera",
+        "system/password.tera",
+        "system/boot-loader.tera",
+        "system/hand-over.tera",
     ] {
         let script = templates.render(name, &values).unwrap();
         let shellcheck = duct::cmd!("shellcheck", "--severity=warning", "-").stdin_bytes(script);

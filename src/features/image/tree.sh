@@ -3,7 +3,7 @@
 # $CACHED has a line for each set of packages to download.
 set -eu
 iso=/hapair-iso
-mkdir -p $iso/live $iso/boot/grub/i386-pc $iso/EFI/BOOT $iso/.disk /etc/default/grub.d
+mkdir -p $iso/live $iso/boot/grub/i386-pc $iso/EFI/BOOT $iso/EFI/debian /etc/default/grub.d
 
 # The boot loader's packages must update the copies that hapair installs.
 debconf-set-selections <<END
@@ -37,12 +37,11 @@ echo 'I: preparing the boot loaders for BIOS and UEFI'
 grub=/usr/lib/grub
 cp $grub/i386-pc/*.mod $grub/i386-pc/*.lst $grub/i386-pc/boot_hybrid.img $iso/boot/grub/i386-pc/
 grub-mkimage -O i386-pc-eltorito -p /boot/grub -o $iso/boot/grub/i386-pc/eltorito.img biosdisk iso9660
-mkdir $iso/boot/grub/x86_64-efi
-cp $grub/x86_64-efi/*.mod $grub/x86_64-efi/*.lst $iso/boot/grub/x86_64-efi/
-# Debian's signed GRUB for CDs finds its medium by this file.
-echo "hapair's live system" >$iso/.disk/info
 cp /usr/lib/shim/shimx64.efi.signed $iso/EFI/BOOT/BOOTX64.EFI
-cp $grub/x86_64-efi-signed/gcdx64.efi.signed $iso/EFI/BOOT/grubx64.efi
+# Under Secure Boot, GRUB loads no modules. Debian's signed GRUB for CDs lacks those for RAID, and would not find an installed system.
+cp $grub/x86_64-efi-signed/grubx64.efi.signed $iso/EFI/BOOT/grubx64.efi
+: >$iso/live/hapair
+printf 'search --file --set=root /live/hapair\nconfigfile /boot/grub/grub.cfg\n' >$iso/EFI/debian/grub.cfg
 mkfs.vfat -C $iso/boot/efi.img 8192 >/dev/null
 mcopy -s -i $iso/boot/efi.img $iso/EFI ::
 getconf GNU_LIBC_VERSION >$iso/live/libc
