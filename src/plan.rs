@@ -232,7 +232,7 @@ fn skip_reason(step: &Step, choices: &Choices) -> String {
     if choices.get("nftables").is_some_and(|has| has == "false") && step.when.contains_key("nftables") {
         return "not rehearsed by this engine: its kernel has no nftables".to_owned();
     }
-    if let Some(section) = ["fix", "system", "interfaces", "networks", "web"]
+    if let Some(section) = ["fix", "system_disks", "interfaces", "networks", "web"]
         .into_iter()
         .chain(crate::features::sections().filter(|section| section.changes_alone).map(|section| section.key))
         .find(|key| step.when.contains_key(*key))

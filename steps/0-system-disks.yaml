@@ -13,7 +13,7 @@ warnings:
 trouble:
   - "`holds a system that hapair has installed`: the server was booted into the live system although it has a system. Reboot it, and it starts that system."
 verify: "`lsblk -o NAME,SIZE,FSTYPE,PARTLABEL` shows the partitions; with two disks, /proc/mdstat shows [UU] for each array"
-when: { system: set }
+when: { system_disks: set }
 takes: a few seconds
 actions:
   - system-disks:

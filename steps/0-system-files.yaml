@@ -12,7 +12,7 @@ trouble:
   - "`unsquashfs` reports read errors: the stick was removed or is damaged, or the BMC has lost its virtual CD. Boot the server from the image again, and repeat the command."
 verify: "the step `system-start` boots the new system"
 needs: [system-disks]
-when: { system: set }
+when: { system_disks: set }
 takes: one to three minutes from a USB stick
 actions:
   - system-script: { title: copy Debian to the disks, template: system/copy.tera }

@@ -11,7 +11,7 @@ trouble:
   - "The node is up, but does not answer: `interfaces` names the wrong network interface. Correct /etc/network/interfaces at the console."
 verify: "`findmnt /` shows ext4 on the second partition of the system disk, or on its RAID"
 needs: [system-files]
-when: { system: set }
+when: { system_disks: set }
 takes: as long as the servers need to reboot
 actions:
   - system-start: { last: "{{ system.last_to_reboot }}", template: system/hand-over.tera }

@@ -10,6 +10,7 @@ pub use holds::{Consent, DeviceContent, Evidence};
 use crate::answers::system::VM_DEVICE;
 use crate::node::Cmd;
 use crate::pair::drbd::Generation;
+use crate::pair::facts::disk::Disk;
 
 /// The directory on a node that stores records and backups.
 pub const STATE: &str = "/var/lib/hapair";
@@ -253,6 +254,18 @@ pub fn bytes(n: u64) -> String {
         0 => format!("{whole} {}", UNITS[unit]),
         tenth => format!("{whole}.{tenth} {}", UNITS[unit]),
     }
+}
+
+/// Describes a disk: `sda, 500 GiB Samsung SSD 870, S/N S5Y1`.
+pub(crate) fn describe_disk(disk: &Disk) -> String {
+    let mut words = format!("{}, {}", disk.name, bytes(disk.bytes));
+    if !disk.model.is_empty() {
+        words.push_str(&format!(" {}", disk.model));
+    }
+    if is_unique_serial(&disk.serial) {
+        words.push_str(&format!(", S/N {}", disk.serial));
+    }
+    words
 }
 
 #[cfg(test)]

@@ -67,7 +67,7 @@ pub struct Step {
 impl Step {
     /// Whether the step installs the operating system, and therefore runs on hapair's live system.
     pub fn installs_system(&self) -> bool {
-        self.when.contains_key("system")
+        self.when.contains_key("system_disks")
     }
 }
 

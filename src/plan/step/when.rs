@@ -59,7 +59,7 @@ const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("cd", &["true", "false"]),
     ("media", &["true", "false"]),
     ("tpm", &["true", "false"]),
-    ("system", &["none", "set"]),
+    ("system_disks", &["none", "set"]),
     ("fix", &["none", "set"]),
     ("fix_sources", &["none", "set"]),
     ("fix_clock", &["none", "set"]),

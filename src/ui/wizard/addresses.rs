@@ -7,7 +7,7 @@ use anyhow::Result;
 
 use super::draft::Draft;
 use super::hosts::NETWORK;
-use super::question::{Choice, Question, Values};
+use super::question::{Choice, Question};
 use super::{MACHINES, QuestionContext, Wizard, live};
 use crate::answers::Connection;
 use crate::answers::load::net;
@@ -59,17 +59,6 @@ pub(super) fn addresses(known: &QuestionContext<'_>) -> Option<Question> {
     (0..2).find_map(leased).or_else(|| cable(known)).or_else(|| bond(known))
 }
 
-/// Returns a function that builds the values for the next entry in a node's `interfaces`.
-pub(super) fn item(known: &QuestionContext<'_>, n: usize) -> impl Fn(&str, String, Option<Ipv4Addr>) -> Values + use<> {
-    let list = format!("nodes[{n}].interfaces");
-    let path = format!("{list}[{}]", known.draft.count(&list));
-    move |card: &str, cidr: String, gateway: Option<Ipv4Addr>| {
-        let keys =
-            [("name", Some(card.to_owned())), ("address", Some(cidr)), ("gateway", gateway.map(|it| it.to_string()))];
-        keys.into_iter().filter_map(|(key, value)| Some((format!("{path}.{key}"), value?))).collect()
-    }
-}
-
 fn instead_of_lease(known: &QuestionContext<'_>, n: usize, link: &Link) -> Option<Question> {
     let [lease] = link.addresses[..] else { return None };
     if !link.dhcp || !["ethernet", "bond"].contains(&link.kind.as_str()) {
@@ -88,7 +77,7 @@ fn instead_of_lease(known: &QuestionContext<'_>, n: usize, link: &Link) -> Optio
     } else {
         "another one, outside the range of the DHCP server"
     };
-    let same = item(known, n)(&link.name, format!("{}/{}", lease.address, lease.prefix), link.gateway);
+    let same = known.draft.next_interface(n)(&link.name, format!("{}/{}", lease.address, lease.prefix), link.gateway);
     let choices = vec![
         Choice::values(format!("the same, {}, but static: reserve it in the DHCP server", lease.address), same),
         Choice::value(other, &note, "other"),
@@ -101,7 +90,7 @@ fn instead_of_lease(known: &QuestionContext<'_>, n: usize, link: &Link) -> Optio
 }
 
 fn other_address(known: &QuestionContext<'_>, n: usize, link: &Link, lease: Address) -> Question {
-    let (item, card, gateway) = (item(known, n), link.name.clone(), link.gateway);
+    let (item, card, gateway) = (known.draft.next_interface(n), link.name.clone(), link.gateway);
     let login = known.draft.get(&format!("nodes[{n}].ssh")).and_then(|ssh| net::reach(&ssh).ok());
     // A host name probably resolves to the leased address of the default route's interface.
     let goes_through = |host: &str| host.parse().map_or(link.default_route, |own: Ipv4Addr| own == lease.address);
@@ -194,7 +183,7 @@ fn cable(known: &QuestionContext<'_>) -> Option<Question> {
     let is_free = move |address: &Ipv4Addr| !used.iter().any(|own| own.is_same_network(*address));
     let usual = [[10, 77, 0, 1], [172, 27, 77, 1], [192, 168, 177, 1]].map(Ipv4Addr::from).into_iter().find(&is_free);
     let text = format!("Address of {} on that cable; {} gets the next", known.name(0), known.name(1));
-    let items = [0, 1].map(|n| item(known, n));
+    let items = [0, 1].map(|n| known.draft.next_interface(n));
     let check = move |typed: &str| {
         let (address, prefix) = net::cidr(typed)?;
         let next = Ipv4Addr::from_bits(address.to_bits().saturating_add(1));

@@ -5,7 +5,7 @@ use super::question::{Choice, ChoiceEffect, Question, Values};
 use super::{QuestionContext, system};
 use crate::answers::Create;
 use crate::answers::system::VM_DEVICE;
-use crate::pair::device::{MIN_SIZE, bytes, is_unique_serial};
+use crate::pair::device::{MIN_SIZE, bytes, describe_disk, is_unique_serial};
 use crate::pair::facts::disk::{Content, Disk, stable_path};
 use crate::pair::lvm::GROUP;
 
@@ -78,18 +78,6 @@ fn is_only_free_space(choices: &[Choice]) -> bool {
     matches!(usable[..], [Choice { take: ChoiceEffect::Values(values), .. }] if values.iter().any(is_made))
 }
 
-/// Describes a disk: `sda, 500 GiB Samsung SSD 870, S/N S5Y1`.
-pub(super) fn describe(disk: &Disk) -> String {
-    let mut words = format!("{}, {}", disk.name, bytes(disk.bytes));
-    if !disk.model.is_empty() {
-        words.push_str(&format!(" {}", disk.model));
-    }
-    if is_unique_serial(&disk.serial) {
-        words.push_str(&format!(", S/N {}", disk.serial));
-    }
-    words
-}
-
 /// Why a device can't be used at all; `None` if it can be used.
 fn obstacle(disk: &Disk, size: u64, uses: &[String]) -> Option<String> {
     if let Some(first) = uses.first() {
@@ -131,7 +119,7 @@ fn choices(known: &QuestionContext<'_>, n: usize) -> Vec<Choice> {
         };
         if disk.table.is_empty() {
             offer(
-                format!("{}: the whole disk", describe(disk)),
+                format!("{}: the whole disk", describe_disk(disk)),
                 stable_path(&disk.path(), &disk.by_id),
                 disk.bytes,
                 &disk.content,
@@ -141,7 +129,7 @@ fn choices(known: &QuestionContext<'_>, n: usize) -> Vec<Choice> {
         }
         for part in disk.parts.iter().filter(|part| !part.extended) {
             let name = part.path.trim_start_matches("/dev/");
-            let label = format!("{name}, {} on {}", bytes(part.bytes), describe(disk));
+            let label = format!("{name}, {} on {}", bytes(part.bytes), describe_disk(disk));
             offer(label, stable_path(&part.path, &part.by_id), part.bytes, &part.content, &part.uses);
         }
         let number = disk.next_number();
@@ -151,7 +139,7 @@ fn choices(known: &QuestionContext<'_>, n: usize) -> Vec<Choice> {
             let device = disk.stable_partition_path(number);
             let label = format!(
                 "{}: free space, {}; {} will be created",
-                describe(disk),
+                describe_disk(disk),
                 bytes(disk.free_bytes()),
                 path.trim_start_matches("/dev/")
             );

@@ -78,6 +78,23 @@ impl Draft {
         if self.get("nodes[1].later").is_some_and(|it| load::value::flag(&it) == Ok(true)) { 1 } else { 2 }
     }
 
+    /// Returns a function that builds the values for the next entry in a node's `interfaces`.
+    pub(super) fn next_interface(
+        &self,
+        n: usize,
+    ) -> impl Fn(&str, String, Option<std::net::Ipv4Addr>) -> Values + use<> {
+        let list = format!("nodes[{n}].interfaces");
+        let path = format!("{list}[{}]", self.count(&list));
+        move |card: &str, cidr: String, gateway: Option<std::net::Ipv4Addr>| {
+            let keys = [
+                ("name", Some(card.to_owned())),
+                ("address", Some(cidr)),
+                ("gateway", gateway.map(|it| it.to_string())),
+            ];
+            keys.into_iter().filter_map(|(key, value)| Some((format!("{path}.{key}"), value?))).collect()
+        }
+    }
+
     /// How many items a list has; 0 if there is none.
     pub fn count(&self, path: &str) -> usize {
         match self.at(path) {

@@ -4,7 +4,6 @@ use std::net::Ipv4Addr;
 
 use anyhow::Result;
 
-use super::addresses::item;
 use super::draft::Draft;
 use super::hosts::{NETWORK, PART};
 use super::question::{Choice, Question, Reply};
@@ -85,7 +84,7 @@ pub(super) fn address(known: &QuestionContext<'_>, n: usize) -> Option<Question>
         let next = first("address").and_then(|cidr| net::cidr(&cidr).ok());
         let next = next
             .map(|(address, prefix)| format!("{}/{prefix}", Ipv4Addr::from_bits(address.to_bits().saturating_add(1))));
-        let (item, gateway) = (item(known, n), first("gateway").and_then(|it| it.parse().ok()));
+        let (item, gateway) = (known.draft.next_interface(n), first("gateway").and_then(|it| it.parse().ok()));
         let check = move |typed: &str| net::cidr(typed).map(|_| item(&card, typed.to_owned(), gateway));
         let text = format!("Address of {name} in your network, such as 192.0.2.1/24");
         let hint = if n == 0 {

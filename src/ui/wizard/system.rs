@@ -5,13 +5,12 @@ use std::sync::Arc;
 use anyhow::Result;
 use sha_crypt::{Sha512Params, sha512_check, sha512_simple};
 
-use super::disks::describe;
 use super::question::{Check, Choice, Kind, Question};
 use super::{MACHINES, QuestionContext, Wizard};
 use crate::answers::fields::{self, Requirement};
 use crate::answers::load::{size, value};
 use crate::answers::system::VM_DEVICE;
-use crate::pair::device::{bytes, is_unique_serial};
+use crate::pair::device::{bytes, describe_disk, is_unique_serial};
 use crate::pair::facts::Facts;
 use crate::pair::facts::disk::Disk;
 use crate::plan::action::system_disks::{smallest_disk, vm_space};
@@ -72,14 +71,15 @@ fn disks(known: &QuestionContext<'_>, n: usize) -> Option<Question> {
     let are_alike =
         |two: &&[&Disk]| two[0].bytes.abs_diff(two[1].bytes) < two[0].bytes / 10 && two[0].sector == two[1].sector;
     let mirrors = usable.windows(2).filter(are_alike);
-    let mut choices: Vec<Choice> =
-        mirrors.map(|two| choice(format!("RAID 1: {} and {}", describe(two[0]), describe(two[1])), two)).collect();
-    choices.extend(usable.iter().map(|disk| choice(describe(disk), &[disk])));
-    choices.extend(unusable.iter().filter_map(|disk| Some(Choice::disabled(describe(disk), obstacle(disk)?))));
+    let mut choices: Vec<Choice> = mirrors
+        .map(|two| choice(format!("RAID 1: {} and {}", describe_disk(two[0]), describe_disk(two[1])), two))
+        .collect();
+    choices.extend(usable.iter().map(|disk| choice(describe_disk(disk), &[disk])));
+    choices.extend(unusable.iter().filter_map(|disk| Some(Choice::disabled(describe_disk(disk), obstacle(disk)?))));
     let (name, why) = (known.name(n), known.step("system-disks", "nodes[].system_disks"));
     if usable.is_empty() {
         let reasons: Vec<String> =
-            unusable.iter().filter_map(|disk| Some(format!("{}: {}.", describe(disk), obstacle(disk)?))).collect();
+            unusable.iter().filter_map(|disk| Some(format!("{}: {}.", describe_disk(disk), obstacle(disk)?))).collect();
         let check = |_: &str| {
             Err("Fit a disk, or create a volume in the RAID controller. Then quit with Ctrl-C, and start again."
                 .to_owned())
