@@ -47,11 +47,11 @@ fn commands(cli: &Command, short: bool) -> String {
             let _ = writeln!(text, "{group:9} {:9} {}", command.get_name(), about(command));
         }
     }
-    // The short help skips the first example, which the usage line already covers.
-    for (index, (command, what)) in EXAMPLES.iter().skip(usize::from(short)).enumerate() {
+    // The short help has room only for the way to more help.
+    let examples = EXAMPLES.iter().filter(|_| !short).chain([&("hapair COMMAND --help", "options of a command")]);
+    for (index, (command, what)) in examples.enumerate() {
         let _ = writeln!(text, "{:9} {command:36}  {what}", if index == 0 { "Examples" } else { "" });
     }
-    let _ = writeln!(text, "{:9} {:36}  options of a command", "", "hapair COMMAND --help");
     text
 }
 

@@ -191,6 +191,9 @@ mod tests {
             assert!(!page.contains("{{") && !page.contains("{%"), "{page}");
             // The tutorial's pair has no bridge, witness, alerts, backups, KVM or UPS.
             let what = if [
+                "system-disks",
+                "system-files",
+                "system-start",
                 "prepare",
                 "addresses",
                 "network",

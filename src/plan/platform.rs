@@ -290,8 +290,8 @@ mod tests {
         let keys = |platform: &Platform| -> Vec<String> {
             let groups = platform.groups.iter();
             groups
-                // Groups that only this module reads, never a template.
-                .filter(|(name, _)| !["supports", "nearest", "programs", "upgrade"].contains(&name.as_str()))
+                // Groups that no template reads.
+                .filter(|(name, _)| !["supports", "nearest", "programs", "upgrade", "image"].contains(&name.as_str()))
                 .flat_map(|(name, group)| group.keys().map(move |key| format!("{name}.{key}")))
                 // Only releases that hapair was never run on have this key.
                 .filter(|key| key != "advice.unproved")

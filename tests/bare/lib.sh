@@ -67,6 +67,7 @@ is_installed() { on "$1" 'test ! -e /run/hapair-live/label && ! ip address | gre
 start_ipmi() {
     [ -z "${has_ipmi-}" ] || return 0
     for number in 1 2; do
+        rm -rf "$WORK/ipmi$number"
         "$BMC" "$WORK/ipmi$number" $number $LAN.25$number "$BMC_PASSWORD" &
         started="$started $!" has_ipmi=yes
     done

@@ -343,7 +343,8 @@ fn two_releases_and_one_machine_are_refused() {
 /// The checks listed here are the only ones missing from the golden texts. Each has unit tests for passing and failing.
 #[test]
 fn the_golden_texts_show_nearly_every_check() {
-    const ELSEWHERE: [&str; 31] = [
+    const ELSEWHERE: [&str; 32] = [
+        "system-disks",
         "device-name",
         "device-rename",
         "sleep",

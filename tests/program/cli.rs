@@ -135,14 +135,14 @@ fn a_proof_is_left_out_only_for_the_cluster_that_is_named() {
 fn steps_and_explain_need_no_answers() {
     let rig = Rig::new();
     let (code, out, _) = rig.hapair(&["steps"]);
-    assert_eq!((code, out.lines().count()), (0, 34));
+    assert_eq!((code, out.lines().count()), (0, 37));
     let (code, out, _) = rig.hapair(&["explain", "drbd-sync"]);
     assert_eq!(code, 0);
     assert!(out.contains("tutorial") && out.contains("Needs: drbd-resource"), "{out}");
     let (code, _, err) = rig.hapair(&["explain", "drbdsync"]);
     assert_eq!(code, 2);
     assert!(
-        err.contains("there is no step drbdsync; the steps are prepare, addresses, hosts, network, partition"),
+        err.contains("there is no step drbdsync; the steps are system-disks, system-files, system-start, prepare"),
         "{err}"
     );
 }

@@ -26,9 +26,9 @@ fn check_says_what_is_in_the_way_and_writes_nothing() {
 fn a_step_alone_is_done_and_told_by_steps_and_status() {
     let pair = Pair::new();
     let fresh = pair.content();
-    let of_hosts = |said: &str| said.lines().nth(4).unwrap().split_whitespace().take(4).collect::<Vec<_>>().join(" ");
+    let of_hosts = |said: &str| said.lines().nth(10).unwrap().split_whitespace().take(4).collect::<Vec<_>>().join(" ");
     let (code, said) = pair.hapair(&["steps"]);
-    assert_eq!((code, of_hosts(&said).as_str()), (0, "3 hosts to do"), "{said}");
+    assert_eq!((code, of_hosts(&said).as_str()), (0, "6 hosts to do"), "{said}");
     let (code, said) = pair.hapair(&["step", "drbd-resource"]);
     assert!(code == 4 && said.contains("needs the step hosts, which is not done"), "{said}");
     assert!(pair.content() == fresh, "what was refused has written something");
@@ -41,7 +41,7 @@ fn a_step_alone_is_done_and_told_by_steps_and_status() {
     }
     let done = pair.content();
     let (code, said) = pair.hapair(&["steps"]);
-    assert_eq!((code, of_hosts(&said).as_str()), (0, "3 hosts done Give"), "{said}");
+    assert_eq!((code, of_hosts(&said).as_str()), (0, "6 hosts done Give"), "{said}");
     let (code, said) = pair.hapair(&["status"]);
     assert_eq!(code, 1, "{said}");
     assert!(said.contains("web: degraded") && said.contains("Pacemaker is not installed"), "{said}");

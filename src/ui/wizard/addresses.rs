@@ -34,6 +34,8 @@ pub(super) fn facts_with_planned_addresses(draft: &Draft, facts: &[Facts; 2]) ->
             let link = facts.links.iter_mut().find(|link| Some(&link.name) == get("name").as_ref());
             if let (Some(link), Some((address, prefix))) = (link, get("address").and_then(|it| net::cidr(&it).ok())) {
                 (link.addresses, link.dhcp, link.carrier) = (vec![Address { address, prefix }], false, None);
+                // DRBD must stay off the user's network, and the VMs must be on it, also if that network has no router.
+                link.default_route |= get("gateway").is_some() || draft.get(&format!("@lan:{n}")) == get("name");
             }
         }
     }

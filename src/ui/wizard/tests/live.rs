@@ -97,6 +97,7 @@ fn a_wrong_code_the_stick_and_a_disk_with_data_are_named_and_an_offline_pair_dow
     assert!(person.said.iter().any(|text| text.contains("that is not the code")), "{:?}", person.said);
     assert_eq!(answers.nodes[1].erase_system_disks, ["b2"]);
     assert!(answers.vms.is_empty());
+    assert_eq!((answers.networks[0].interface.as_str(), answers.nodes[0].address.octets()), ("eno1", [10, 77, 0, 1]));
 }
 
 #[test]
