@@ -799,6 +799,8 @@ not_proved:
   - "A killed installation, on rehearsal machines: hapair is killed once in each step, but not in each action, and not while apt is running."
   - "Preparation of a node: Debian's package sources on the network, loading a watchdog's driver, installing root's key in `node replace`,
     `preseed.cfg` beyond its syntax, routes in the `up` commands of ifupdown, and machines as the installer of Debian 13 leaves them."
+  - "The image: a vendor's BMC, a physical server and its screen, a network with DHCP, Debian 13, Xen, OCFS2, a build by a user other than root,
+    `hapair update` on the installed system, and the manual's commands that replace a disk of the RAID."
   - "Updates, on rehearsal machines: the order of the stages of `update --release`."
   - "Comparison of the copies, on rehearsal machines: the timer that starts the comparison."
   - "The soak test, on rehearsal machines: a random sequence with four guests or on Debian 13; a link failure during a backup; a live migration

@@ -71,7 +71,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
 
 fn apt(call: &Call) -> Result<Reply> {
     let known = "-f|--fix-broken -o= -q -s|--simulate -y|--yes --download-only --ignore-hold --no-all-versions --no-install-recommends \
-                 --no-remove --with-new-pkgs";
+                 --no-remove --print-uris --with-new-pkgs";
     let (boot, options) = (call.boot(), call.options(known)?);
     let [verb, names @ ..] = &options.operands[..] else { return unknown() };
     let is_for_real = !options.has("-s") && !options.has("--download-only");
@@ -98,6 +98,12 @@ fn apt(call: &Call) -> Result<Reply> {
         let mut new: Packages =
             wanted.into_iter().map(|name| (name.to_owned(), candidate(machine, &sources, name))).collect();
         new.retain(|name, version| installed.get(name) != Some(version));
+        if options.has("--print-uris") {
+            // A simulated node has no package in apt's cache.
+            let uri =
+                |(name, version)| format!("'http://deb.debian.org/debian/{name}.deb' {name}_{version}_amd64.deb 100");
+            return Ok(Reply::lines(new.iter().map(uri)));
+        }
         let old = |name| installed.get(name).map(|version| format!("[{version}] ")).unwrap_or_default();
         let reply = Reply::lines(
             new.iter().map(|(name, version)| format!("Inst {name} {}({version} Debian [amd64])", old(name))),

@@ -70,9 +70,15 @@ impl Wizard<'_> {
             self.wait(&format!("asking the BMC {address}"), |machines| machines.probe_bmc(&peer, &address))?;
         if protocol == Protocol::Unknown {
             let node = self.known(facts).name(1);
-            let text = format!(
-                "{address} answers {node} neither by IPMI nor by Redfish. If the address is wrong, go back with Esc."
-            );
+            let text = if self.draft.has("@lan:1") {
+                format!(
+                    "{node} has no address in your network yet, so the BMCs are tested after the reboot. IPMI is assumed."
+                )
+            } else {
+                format!(
+                    "{address} answers {node} neither by IPMI nor by Redfish. If the address is wrong, go back with Esc."
+                )
+            };
             self.asker.print(Tone::Warning, &text);
         }
         let note = if protocol == Protocol::Redfish { "redfish" } else { "yes" };
