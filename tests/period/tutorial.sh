@@ -1400,6 +1400,18 @@ secrets() {
 secrets
 
 
+# === system-disks: Partition and format the system disks
+# skipped: only with `system_disks` in the answers
+
+
+# === system-files: Install Debian
+# skipped: only with `system_disks` in the answers
+
+
+# === system-start: Start the installed system
+# skipped: only with `system_disks` in the answers
+
+
 # === prepare: Repair what the installer has left unfit for a server
 # skipped: only with `fix` in the answers
 
