@@ -70,7 +70,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
 }
 
 fn apt(call: &Call) -> Result<Reply> {
-    let known = "-f|--fix-broken -o= -q -s|--simulate -y|--yes --download-only --ignore-hold --no-all-versions --no-install-recommends \
+    let known = "-f|--fix-broken -o= -q|-qq -s|--simulate -y|--yes --download-only --ignore-hold --no-all-versions --no-install-recommends \
                  --no-remove --print-uris --with-new-pkgs";
     let (boot, options) = (call.boot(), call.options(known)?);
     let [verb, names @ ..] = &options.operands[..] else { return unknown() };

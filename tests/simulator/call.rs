@@ -75,6 +75,7 @@ impl Call {
             let (name, attached) = match word.split_once('=') {
                 Some((name, value)) if word.starts_with("--") => (name, Some(value)),
                 _ if word.starts_with("--") || word.len() == 2 => (word, None),
+                _ if known.split([' ', '|']).any(|spelling| spelling == word) => (word, None),
                 _ => (&word[..2], Some(&word[2..])),
             };
             let is_it = |option: &&str| option.trim_end_matches('=').split('|').any(|spelling| spelling == name);
