@@ -9,6 +9,8 @@ use crate::answers::FencingMethod;
 
 /// The id of the device that stands for the watchdogs; Pacemaker accepts no other.
 pub const WATCHDOG: &str = "watchdog";
+const SBD: &str = "fence-sbd";
+const BY_SSH: &str = "stonith-ssh";
 
 /// A fencing device or a level in a CIB.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,8 +28,8 @@ pub struct FencingObject {
 pub fn ids(method: &FencingMethod, nodes: [&str; 2]) -> Vec<String> {
     match method {
         FencingMethod::Ipmi { .. } | FencingMethod::Agent { .. } => nodes.map(|node| format!("fence-{node}")).to_vec(),
-        FencingMethod::Sbd { .. } => vec!["fence-sbd".to_owned()],
-        FencingMethod::Ssh => vec!["stonith-ssh".to_owned()],
+        FencingMethod::Sbd { .. } => vec![SBD.to_owned()],
+        FencingMethod::Ssh => vec![BY_SSH.to_owned()],
         FencingMethod::Watchdog { .. } => vec![WATCHDOG.to_owned()],
         FencingMethod::Levels { methods } => {
             let level = |number: usize| nodes.map(|node| format!("level-{node}-{number}"));
@@ -64,7 +66,7 @@ pub fn is_ours(id: &str, nodes: [&str; 2]) -> bool {
         id == format!("fence-{node}")
             || (1..10).any(|n| id == format!("fence-{n}-{node}") || id == format!("level-{node}-{n}"))
     };
-    [WATCHDOG, "stonith-ssh"].contains(&id) || nodes.iter().any(of_node)
+    [WATCHDOG, SBD, BY_SSH].contains(&id) || nodes.iter().any(of_node)
 }
 
 /// All fencing devices and levels of a CIB, the levels first. `xml` is the CIB's `<configuration>`.
@@ -157,6 +159,15 @@ pub(crate) mod tests {
         let wanted: Vec<String> = wanted.iter().map(|id| (*id).to_owned()).collect();
         let objects = objects(xml).unwrap();
         unwanted(&objects, &wanted).into_iter().cloned().collect()
+    }
+
+    #[test]
+    fn the_devices_of_every_method_are_recognised() {
+        let is_known = |id: &str| is_ours(id, ["node1", "node2"]);
+        for id in ["fence-sbd", "stonith-ssh", "watchdog", "fence-node2", "fence-2-node1", "level-node1-3"] {
+            assert!(is_known(id), "{id}");
+        }
+        assert!(!is_known("fence-pdu") && !is_known("fence-node3"));
     }
 
     #[test]
