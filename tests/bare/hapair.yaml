@@ -19,6 +19,7 @@ nodes:
       - { name: eno2, address: 198.18.81.2/30 }
 system:
   time_zone: Europe/Berlin
+  size: 8G
 networks:
   - { bridge: br0, interface: eno1 }
 fencing:

@@ -57,7 +57,7 @@ make_server() {
     rm -rf "$folder" && mkdir -p "$folder/disks"
     echo "$2" >"$folder/firmware"
     shift 2
-    for serial; do truncate -s 48G "$folder/disks/$serial"; done
+    for serial; do truncate -s "${DISK_SIZE:-48G}" "$folder/disks/$serial"; done
 }
 
 is_blank() { [ "$(du -sk "$WORK/$1/disks/$2" | cut -f 1)" = 0 ]; }
