@@ -250,6 +250,9 @@ pub enum TransportError {
     /// The host key is unknown, or differs from the known one.
     #[error("has a host key that is not accepted: {0}")]
     HostKey(String),
+    /// The machine runs hapair's live system, which reports that the machine can't be this node.
+    #[error("does not fit the answers: {0}")]
+    Mismatch(String),
     /// The node refuses the login.
     #[error("refuses the login: {0}")]
     Auth(String),

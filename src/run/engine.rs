@@ -19,7 +19,7 @@ use crate::plan::step::Target;
 use crate::plan::{Plan, PlannedAction, PlannedStep};
 use crate::run::cancel::Cancel;
 use crate::run::event::{Event, Sink};
-use crate::run::failure::Failure;
+use crate::run::failure::{Failure, unreachable};
 
 pub use query::{EvaluatedAction, QueryResults, evaluate, query};
 
@@ -343,9 +343,7 @@ impl<'a> Engine<'a> {
             TransportError::Unreachable(_) | TransportError::Dropped(_) => {
                 format!("make sure that {node} is on and answers SSH; the next run checks again what ran there")
             }
-            TransportError::HostKey(_) => {
-                "compare the fingerprint on the node's own console before you accept it".to_owned()
-            }
+            TransportError::HostKey(_) | TransportError::Mismatch(_) => unreachable(node, lost).next,
             TransportError::Auth(_) => format!("install your key on {node} with ssh-copy-id"),
             TransportError::Shell(_) => format!("run `chsh -s /bin/bash` on {node} as that user"),
             TransportError::Sudo(_) => format!("allow this user to use sudo without a password on {node}"),

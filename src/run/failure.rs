@@ -109,6 +109,9 @@ impl std::error::Error for Failure {}
 pub fn unreachable(node: &str, lost: &TransportError) -> Failure {
     let next = match lost {
         TransportError::HostKey(_) => "compare the fingerprint on the node's own console before you accept it",
+        TransportError::Mismatch(_) => {
+            "compare `system_disks` and `interfaces` with each server's console; after a correction, build the image again"
+        }
         TransportError::Shell(_) => "run `chsh -s /bin/bash` there as that user",
         TransportError::Sudo(_) => "allow this user to use sudo without a password there, or log in as root",
         TransportError::Auth(_) => {

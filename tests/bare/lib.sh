@@ -91,6 +91,8 @@ start_redfish() {
 }
 
 clean_up() {
+    status=$?
+    [ $status = 0 ] || say "ending with exit code $status"
     # shellcheck disable=SC2086 # The words are process ids.
     [ -z "$started" ] || kill $started 2>/dev/null || :
     [ ! -S "$WORK/tmux" ] || tmux -S "$WORK/tmux" kill-server 2>/dev/null || :

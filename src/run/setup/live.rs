@@ -59,7 +59,7 @@ impl Setup {
         };
         let Some(banner) = Banner::of(&target) else { return Ok(()) };
         if let Some(problem) = banner.problem {
-            return Err(TransportError::HostKey(format!("the server at {} reports: {problem}", target.host)));
+            return Err(TransportError::Mismatch(format!("the server at {} reports: {problem}", target.host)));
         }
         if banner.accept_key(&target, &node.system_disks)?.is_some() {
             self.note_live_system(node, "").map_err(|error| TransportError::HostKey(format!("{error:#}")))?;
