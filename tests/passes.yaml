@@ -39,6 +39,11 @@ bad-shared-block:
   date: 2027-01-02T03:37:55Z
   seconds: 787
   inputs: 2d81d8cec6e72045
+bare-unattended:
+  commit: 6d63679e
+  date: 2027-01-08T17:34:13Z
+  seconds: 3018
+  inputs: 750cd8980bf51f7f
 bond-managers:
   commit: 0fe67fe6
   date: 2027-01-01T21:47:13Z
