@@ -39,6 +39,11 @@ bad-shared-block:
   date: 2027-01-02T03:37:55Z
   seconds: 787
   inputs: 2d81d8cec6e72045
+bare-replace:
+  commit: 3d4b65b5
+  date: 2027-01-08T18:52:46Z
+  seconds: 4272
+  inputs: cdd16bc54b61e64c
 bare-unattended:
   commit: 6d63679e
   date: 2027-01-08T17:34:13Z
