@@ -701,8 +701,8 @@ proofs:
   - name: bare-unattended
     part_of: [release-set]
     claim: hapair boots both servers through Redfish (sushy-tools), one with Secure Boot and one with a BIOS, and installs Debian on RAID 1
-      although the power fails in each step; either disk boots alone after the kernel and GRUB were set up again; the pair's guest keeps its synced
-      records through a failover
+      although the power fails in each step; a resync makes used disks equal; either disk boots alone after a new kernel was installed; the
+      pair's guest keeps its synced records through a failover
     pair: bare
     command: make bare NAME=unattended
     inputs: [IMAGE, src/file_server.rs, src/pair/fencing/redfish]
@@ -800,7 +800,7 @@ not_proved:
   - "Preparation of a node: Debian's package sources on the network, loading a watchdog's driver, installing root's key in `node replace`,
     `preseed.cfg` beyond its syntax, routes in the `up` commands of ifupdown, and machines as the installer of Debian 13 leaves them."
   - "The image: a vendor's BMC, a physical server and its screen, a network with DHCP, Debian 13, Xen, OCFS2, a build by a user other than root,
-    `hapair update` on the installed system, and the manual's commands that replace a disk of the RAID."
+    `hapair update` on the installed system (tried once by hand), and the manual's commands that replace a disk of the RAID."
   - "Updates, on rehearsal machines: the order of the stages of `update --release`."
   - "Comparison of the copies, on rehearsal machines: the timer that starts the comparison."
   - "The soak test, on rehearsal machines: a random sequence with four guests or on Debian 13; a link failure during a backup; a live migration
