@@ -39,6 +39,11 @@ bad-shared-block:
   date: 2027-01-02T03:37:55Z
   seconds: 787
   inputs: 2d81d8cec6e72045
+bare-refusals:
+  commit: 5c11a007
+  date: 2027-01-08T19:05:30Z
+  seconds: 451
+  inputs: 867cb9e5d281e4a2
 bare-replace:
   commit: 3d4b65b5
   date: 2027-01-08T18:52:46Z
