@@ -275,7 +275,7 @@ impl TransportError {
     /// as a replacement that is not set up yet, is not the node and gets no commands. A refused login is a setup error,
     /// and must not go unnoticed.
     pub fn is_absence(&self) -> bool {
-        matches!(self, Self::Unreachable(_) | Self::Dropped(_) | Self::HostKey(_))
+        matches!(self, Self::Unreachable(_) | Self::Dropped(_) | Self::HostKey(_) | Self::Mismatch(_))
     }
 }
 
