@@ -24,6 +24,7 @@
 # make bench-scattered  one of those: writes all over 8 GiB, by QEMU's kind of I/O and the size of DRBD's activity log (minutes)
 # make bench-import  one of those: an import beside `qemu-img convert`, and its cut-over beside `vm start`, on a saved pair (minutes)
 # make bench-bond    one of those: a guest's slowest synced write while a member of its bond fails, on a saved pair (minutes)
+# make bench-encryption  one of those: writes with encrypted disks and link, beside a mirror by hand and no encryption (a quarter of an hour)
 # make bench-install one of those: a first install beside the script that `plan --format sh` prints (two installs for each round)
 # make bench-ocfs2   one of those: a failover with OCFS2, with `timing: fast` and `patient`, on a saved pair (a quarter of an hour)
 # make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic
@@ -193,7 +194,7 @@ bench: test-programs
 	$(BENCH_DOZEN)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/disks
 	LAYOUT=ocfs2 $(BENCH) tests/bench/disks
-	$(MAKE) bench-bare
+	$(MAKE) bench-encryption bench-bare
 
 bench-bare:
 	tests/tools bare
@@ -225,7 +226,8 @@ bench-install:
 	$(CARGO) build --release
 	$(BENCH_INSTALL)
 
-bench-list bench-status bench-sample bench-add bench-resync bench-scattered bench-bond: bench-%:
+bench-encryption: export WITNESS = levels
+bench-list bench-status bench-sample bench-add bench-resync bench-scattered bench-bond bench-encryption: bench-%:
 	tests/tools soak
 	$(CARGO) build --release
 	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/$*

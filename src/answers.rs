@@ -19,12 +19,14 @@ mod hypervisor;
 pub mod ids;
 mod interfaces;
 pub mod lab;
+mod link;
 pub mod load;
 mod networks;
 mod nodes;
 mod order;
 mod origin;
 mod packages;
+mod pools;
 mod provisioning;
 pub mod schema;
 pub mod settings;
@@ -46,6 +48,7 @@ pub use crate::features::alerts::answers::{Alerts, Verify, WebhookFormat};
 pub use crate::features::backup::answers::{Backup, Schedule, TestSchedule};
 pub use crate::features::backup::destination::Destination;
 pub use crate::features::backup::repository::Repository;
+pub use crate::features::encryption::answers::Encryption;
 pub use crate::features::ups::answers::{SNMP_DRIVER, Ups, UpsLink, driver_option};
 pub use crate::features::witness::answers::Witness;
 pub use bonds::{Bond, BondMode};
@@ -59,12 +62,14 @@ pub use guest_check::{GuestCheck, OnHang};
 pub use hypervisor::{Accelerator, Hypervisor, HypervisorKind};
 pub use interfaces::StaticAddress;
 pub use lab::LabProfile;
+pub use link::LinkEncryption;
 pub use load::{LoadError, Loaded, Problem, Problems, Secrets, file, text};
 pub use networks::Network;
 pub use nodes::{Connection, MAPPED_DEVICE, NodeAnswers};
 pub use order::{StartOrder, start_orders};
 pub use origin::{DiskFormat, Download, Machine, Origin};
 pub use packages::Packages;
+pub use pools::{MAIN_POOL, Pool};
 pub use provisioning::{CloudInit, Os, Provisioning, UNMIRRORED_TPM};
 pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};
 pub use system::System;
@@ -123,6 +128,14 @@ pub struct Answers {
     pub system: Option<System>,
     /// DRBD and the file system.
     pub storage: Storage,
+    /// The pools beside the main pool.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pools: Vec<Pool>,
+    /// How the nodes unlock their encrypted pools.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<Encryption>,
+    #[serde(skip_serializing_if = "LinkEncryption::is_default")]
+    pub link_encryption: LinkEncryption,
     pub hypervisor: Hypervisor,
     /// Where packages come from.
     pub packages: Packages,

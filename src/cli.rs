@@ -290,7 +290,7 @@ pub enum Command {
         #[arg(long, value_name = "CLUSTER")]
         confirm: Option<String>,
     },
-    /// Enlarge the storage pool for the VMs' disks
+    /// List, add, enlarge and remove the pools for the VMs' disks
     Pool {
         #[command(flatten)]
         args: OperationArgs,

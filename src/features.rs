@@ -5,6 +5,7 @@
 pub mod alerts;
 pub mod backup;
 pub mod copies;
+pub mod encryption;
 pub mod image;
 pub mod import;
 pub mod ups;
@@ -39,8 +40,8 @@ use crate::ui::wizard::QuestionContext;
 use crate::ui::wizard::question::Question;
 
 /// Every feature that has a hook, in the order of their sections in the answers file.
-pub(crate) static ALL: [&Feature; 6] =
-    [&witness::HOOKS, &alerts::HOOKS, &backup::HOOKS, &ups::HOOKS, &copies::HOOKS, &users::HOOKS];
+pub(crate) static ALL: [&Feature; 7] =
+    [&encryption::HOOKS, &witness::HOOKS, &alerts::HOOKS, &backup::HOOKS, &ups::HOOKS, &copies::HOOKS, &users::HOOKS];
 
 /// The sections of the answers file that belong to features.
 pub(crate) fn sections() -> impl Iterator<Item = &'static Section> {
@@ -129,6 +130,8 @@ pub(crate) struct Feature {
     pub(crate) node_check: Option<(&'static str, fn(&mut Preconditions<'_>, NodeOperation) -> Result<(), Failure>)>,
     /// Removes a node's former SSH keys from the feature's own machines.
     pub(crate) revoke_keys: fn(&Answers, &Pair, &FormerKeys<'_>) -> Result<()>,
+    /// Runs after a whole install has succeeded.
+    pub(crate) after_install: fn(&Setup) -> Result<()>,
     before_commit: fn(&Setup, &Pair) -> Result<Vec<String>>,
     /// The queries that `status` adds to its round trip to a node. Their results are in [`NodeStatus::outputs`].
     pub(crate) status_reads: fn(&Answers, At) -> Reads,
@@ -156,6 +159,7 @@ impl Feature {
         add_vm_variables: |_, _, _, _| {},
         node_check: None,
         revoke_keys: |_, _, _| Ok(()),
+        after_install: |_| Ok(()),
         before_commit: |_, _| Ok(Vec::new()),
         status_reads: |_, _| Vec::new(),
         quick_status_reads: |_| Vec::new(),
@@ -213,6 +217,13 @@ pub enum Command {
         #[command(subcommand)]
         order: witness::cli::WitnessCommand,
     },
+    /// Encrypt the pools, and unlock a node with the recovery key
+    Encryption {
+        #[command(flatten)]
+        args: OperationArgs,
+        #[command(subcommand)]
+        order: encryption::cli::EncryptionCommand,
+    },
     /// Test the alerts by mail and webhook
     ///
     /// Alerts are set up by `install`, from the section `alerts` of the answers file.
@@ -247,6 +258,7 @@ impl Command {
             }
             Self::Backup { args, ignore, order } => backup::cli::run(&args, global_options, &ignore, order),
             Self::Witness { args, order } => witness::cli::run(&args, global_options, order),
+            Self::Encryption { args, order } => encryption::cli::run(&args, global_options, &order),
             Self::Alerts { args, order } => alerts::cli::run(&args, global_options, order),
             Self::Ups { args, order } => ups::cli::run(&args, global_options, order),
             Self::Copies(options) => copies::node::run(&options).map(|()| exit::DONE),

@@ -153,11 +153,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let setup = Setup { ignore, ..target.load(&[])? };
             args.operate(&target, confirm, |how| command::update::release::run(setup, &id, how))
         }
-        Command::Pool { args, order: cli::pool::PoolCommand::Grow { devices, erase } } => {
-            let target = args.target(global_options, "pool")?;
-            let setup = target.load_live()?;
-            args.operate(&target, None, |how| command::pool::grow(&setup, &devices, &erase, how))
-        }
+        Command::Pool { args, order } => cli::pool::run(&args, global_options, &order),
         Command::Shutdown { args, confirm } => {
             let target = args.target(global_options, "shutdown")?;
             let setup = target.load_live()?;

@@ -10,6 +10,7 @@ pub mod guest;
 pub mod guest_check;
 pub mod health;
 pub mod image;
+pub mod link_encryption;
 pub mod lvm;
 pub mod metrics;
 pub mod network;

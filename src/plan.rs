@@ -117,7 +117,8 @@ impl Plan {
         let networks = pair.for_each("network", [&first["networks"], &second["networks"]]);
         let interfaces = pair.for_each("interface", [&first["interfaces"], &second["interfaces"]]);
         let bonds = pair.for_each("bond", [&first["bonds"], &second["bonds"]]);
-        let all = RenderContexts { pair, vms, volumes, cds, bonds, networks, interfaces };
+        let pools = pair.for_each("pool", [&first["pools"], &second["pools"]]);
+        let all = RenderContexts { pair, vms, volumes, cds, pools, bonds, networks, interfaces };
         let steps = catalog
             .steps
             .iter()
@@ -232,7 +233,10 @@ fn skip_reason(step: &Step, choices: &Choices) -> String {
     if choices.get("nftables").is_some_and(|has| has == "false") && step.when.contains_key("nftables") {
         return "not rehearsed by this engine: its kernel has no nftables".to_owned();
     }
-    if let Some(section) = ["fix", "system_disks", "interfaces", "networks", "web"]
+    if step.when.contains_key("link_encryption") {
+        return format!("{ONLY_WITH} a link that has no cable of its own, or with `link_encryption: always`");
+    }
+    if let Some(section) = ["fix", "encryption", "system_disks", "interfaces", "networks", "web"]
         .into_iter()
         .chain(crate::features::sections().filter(|section| section.changes_alone).map(|section| section.key))
         .find(|key| step.when.contains_key(*key))
@@ -249,6 +253,7 @@ struct RenderContexts {
     vms: Vec<RenderContext>,
     volumes: Vec<RenderContext>,
     cds: Vec<RenderContext>,
+    pools: Vec<RenderContext>,
     bonds: Vec<RenderContext>,
     networks: Vec<RenderContext>,
     interfaces: Vec<RenderContext>,
@@ -322,6 +327,7 @@ fn actions(entries: &[&Entry], templates: &Templates, all: &RenderContexts) -> R
             Some(Loop::Vms) => &all.vms,
             Some(Loop::Volumes) => &all.volumes,
             Some(Loop::Cds) => &all.cds,
+            Some(Loop::Pools) => &all.pools,
             Some(Loop::Bonds) => &all.bonds,
             Some(Loop::Networks) => &all.networks,
             Some(Loop::Interfaces) => &all.interfaces,

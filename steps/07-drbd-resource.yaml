@@ -89,12 +89,14 @@ actions:
       unless: [lvmconfig, devices/global_filter]
     when: { layout: drbd-per-vm }
   - thin-pool:
-      device: "{{ node.device }}"
-      erase: "{{ node.erase }}"
+      pool: "{{ pool.name }}"
+      device: "{{ pool.device }}"
+      erase: "{{ pool.erase }}"
+      like: "{{ pool.like }}"
       cluster: "{{ cluster }}"
-      resource: "{{ storage.resource }}"
+      resource: "{{ pool.record }}"
       minor: "{{ drbd.minor }}"
-    when: { layout: drbd-per-vm }
+    for: pools
   - file:
       path: "/etc/drbd.d/{{ vm.mirror }}.res"
       template: drbd/vm.res.tera
@@ -106,6 +108,7 @@ actions:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       volumes: "{% for vm in vms %}{% for volume in vm.volumes %}{{ volume.backing }} {{ volume.backing_mib }} {% endfor %}{% endfor %}"
       filled: '{% for vm in vms %}{% for volume in vm.volumes %}{% if volume.image != "demo" and volume.image != "blank" %}{{ volume.backing }} {% endif %}{% endfor %}{% endfor %}'
+      pools: '{% for vm in vms %}{% for volume in vm.volumes %}{% if volume.pools[0] != "main" or volume.pools[1] != "main" %}{{ volume.backing }} {{ volume.pools | join(sep=" ") }} {% endif %}{% endfor %}{% endfor %}'
     when: { layout: drbd-per-vm }
   - drbd-connection:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]

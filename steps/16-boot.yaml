@@ -240,10 +240,11 @@ actions:
   # Otherwise udev would activate the pool in the initramfs, and kill the check of a large pool after three minutes.
   - command:
       title: leave the pool's activation to hapair-drbd.service
-      run: [vgchange, -q, --setautoactivation, "n", hapair]
-      unless: [sh, -c, 'state=$(vgs --noheadings -o vg_autoactivation hapair) && [ "${state#*enabled}" = "$state" ]']
-      undo: [vgchange, -q, --setautoactivation, "y", hapair]
-    when: { layout: drbd-per-vm, messaging: corosync }
+      run: [vgchange, -q, --setautoactivation, "n", "{{ pool.group }}"]
+      unless: [sh, -c, 'state=$(vgs --noheadings -o vg_autoactivation "$1") && [ "${state#*enabled}" = "$state" ]', sh, "{{ pool.group }}"]
+      undo: [vgchange, -q, --setautoactivation, "y", "{{ pool.group }}"]
+    when: { messaging: corosync }
+    for: pools
     on_rejoin: messaging
   - file:
       path: "{{ platform.paths.fence_peer }}"

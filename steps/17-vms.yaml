@@ -386,16 +386,16 @@ actions:
         - "{{ vm.mirror }}"
         - "{{ volume.path }}"
         - "{{ vm.uefi_template }}"
-        - "hapair/{{ volume.backing }}"
-      unless: [sh, -c, '! lvs --noheadings -o lv_tags "$1" 2>/dev/null | grep -qw hapair-empty', sh, "hapair/{{ volume.backing }}"]
+        - "{{ volume.groups[node.number] }}/{{ volume.backing }}"
+      unless: [sh, -c, '! lvs --noheadings -o lv_tags "$1" 2>/dev/null | grep -qw hapair-empty', sh, "{{ volume.groups[node.number] }}/{{ volume.backing }}"]
       scope: pair
     when: { layout: drbd-per-vm, hypervisor: kvm, image: uefi }
     for: volumes
   # Copying the image removes this tag only on the node where the copy ran.
   - command:
       title: "mark the disk {{ volume.backing }} as filled"
-      run: [lvchange, --quiet, --deltag, hapair-empty, "hapair/{{ volume.backing }}"]
-      unless: [sh, -c, '! lvs --noheadings -o lv_tags "$1" 2>/dev/null | grep -qw hapair-empty', sh, "hapair/{{ volume.backing }}"]
+      run: [lvchange, --quiet, --deltag, hapair-empty, "{{ volume.groups[node.number] }}/{{ volume.backing }}"]
+      unless: [sh, -c, '! lvs --noheadings -o lv_tags "$1" 2>/dev/null | grep -qw hapair-empty', sh, "{{ volume.groups[node.number] }}/{{ volume.backing }}"]
     when: { layout: drbd-per-vm, image: [from, uefi] }
     for: volumes
   - file:

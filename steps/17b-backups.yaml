@@ -58,7 +58,7 @@ actions:
         - sh
         - -c
         - |
-          [ ! -e /dev/hapair ] || lvremove -q -y --select 'lv_name =~ ^_backup' hapair || exit
+          for pool in /dev/hapair /dev/hapair_*; do [ ! -d "$pool" ] || lvremove -q -y --select 'lv_name =~ ^_backup' "${pool#/dev/}" || exit; done
           rm -rf /var/lib/hapair/last-backup /etc/hapair/backup/settings
       timeout: "900"
     when: *set
@@ -93,7 +93,7 @@ actions:
           for list in /var/lib/hapair/scratch-*; do
             [ ! -e "$list" ] || /usr/local/sbin/hapair-backup clean "${list#*/scratch-}"
           done
-          [ ! -e /dev/hapair ] || lvremove -q -y --select 'lv_name =~ ^_backup' hapair || exit
+          for pool in /dev/hapair /dev/hapair_*; do [ ! -d "$pool" ] || lvremove -q -y --select 'lv_name =~ ^_backup' "${pool#/dev/}" || exit; done
           rm -rf /etc/hapair/backup /var/cache/hapair-backup /var/lib/hapair/backup-* /var/lib/hapair/last-backup \
             /usr/local/lib/hapair/backup /etc/systemd/system/hapair-backup* /usr/local/sbin/hapair-backup
       unless: [test, "!", -e, /usr/local/sbin/hapair-backup]

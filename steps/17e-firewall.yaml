@@ -5,12 +5,12 @@ why: |
   Linux accepts packets for any of its addresses on any interface, so a guest or a PC in the office can reach DRBD,
   Corosync, OCFS2 and an incoming migration even if these services use a dedicated link. The nftables table `hapair`
   drops packets to their ports from anyone but the peer. The table accepts nothing that your own rules refuse, and
-  leaves your rules unchanged.
+  leaves your rules unchanged. A second table, on the bridges, keeps guests from using the address of a node or a BMC.
 tutorial: |
   The page has no packet filter.
 trouble:
   - "The table is gone: somebody has run `nft flush ruleset`. `systemctl reload hapair-firewall` or `hapair install` brings it back."
-  - "A migration does not start: it has to come from the peer's `address` or `second_address`. The table's counter shows what it drops."
+  - "A migration does not start: it has to come from the peer's `address`, through the interface that leads there. The table's counter shows what it drops."
 verify: "`nft list table inet hapair` on both nodes"
 when: { init: systemd, nftables: "true" }
 takes: a few seconds

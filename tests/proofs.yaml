@@ -201,6 +201,32 @@ proofs:
     command: tests/lab/run hot-swap power-cut:2 power-on:2
     inputs: [PER_VM, OPERATIONS, src/command/replace, src/plan/action/thin*]
     minutes: 6
+  - name: pools
+    part_of: [release-set]
+    claim: on a pair of 0.3.0, a disk moves to a second pool under a writing guest although hapair is killed twice; a backup leaves a disk
+      out; the failure of that pool does not affect a VM in the main pool
+    pair: saved
+    command: FROM=cf20755c WITNESS=levels tests/lab/run install pools power-cut:1 power-on:1
+    inputs: [PER_VM, VMS, BACKUP, src/command/pool, src/command/replace, steps/operations/pool*, steps/operations/vm-disk-move.yaml,
+      steps/operations/move*, steps/operations/re*_pool.sh, tests/lab/disks.sh]
+    minutes: 20
+  - name: link-encryption
+    part_of: [release-set]
+    claim: a pair of 0.3.0 gets an encrypted link under a writing guest; captures of writes and of a live migration show the guest's records
+      before and not afterwards, even while strongSwan is stopped
+    pair: saved
+    command: FROM=cf20755c WITNESS=levels tests/lab/run install link-encryption
+    inputs: [PER_VM, steps/06a*, templates/link, src/pair/link_encryption, src/command/rotate_keys, tests/lab/disks.sh]
+    minutes: 15
+  - name: encryption
+    part_of: [release-set]
+    claim: a pair of 0.3.0 is encrypted under a writing guest although hapair is killed twice, and its raw disks then show no record; both
+      nodes unlock through Tang after a power failure, and one with the recovery key while Tang is down
+    pair: saved
+    command: FROM=cf20755c WITNESS=levels tests/lab/run install encryption
+    inputs: [PER_VM, src/features/encryption, steps/01b*, steps/operations/encrypt*, steps/operations/will_unlock.sh, templates/encryption,
+      tests/lab/disks.sh]
+    minutes: 25
   - name: real-servers
     claim: a thin pool is activated although its metadata check was killed; `install` repairs identical libvirt host UUIDs while a guest runs; an
       ordinary user cannot forge a cluster event

@@ -229,6 +229,33 @@ static PAIR: &[Field] = &[
         Default("cluster"),
         "OCFS2 only: what promotes DRBD and mounts the file system after a reboot: `cluster` (clones in the CIB) or `script` (the tutorial's boot script).",
     ),
+    field(
+        "pools",
+        Kind::Sections,
+        Optional,
+        "With `drbd-per-vm`: further pools for the VMs' disks, beside the pool `main` on the nodes' `device`.",
+    ),
+    text("pools[].name", &form::POOL, Required, "Name of the pool: up to 16 lower-case letters and digits."),
+    text("pools[].device", &form::DEVICE, Required, "The existing disk or partition for the pool."),
+    text(
+        "pools[].second_device",
+        &form::DEVICE,
+        Optional,
+        "The path of the pool's disk or partition on the second node, if it differs from `device`.",
+    ),
+    text(
+        "pools[].erase",
+        &form::ERASE,
+        Optional,
+        "Consent to destroy the data on the first node's device: the serial number or by-id name of that device.",
+    ),
+    text("pools[].second_erase", &form::ERASE, Optional, "Consent to destroy the data on the second node's device."),
+    text(
+        "link_encryption",
+        &form::LINK_ENCRYPTION,
+        Default("auto"),
+        "Whether IPsec protects the replication and the live migrations: `auto` encrypts unless the nodes' `address` is on a cable of its own, and never turns the encryption off again.",
+    ),
     field("hypervisor", Kind::Section, Optional, "The hypervisor that runs the VMs."),
     text(
         "hypervisor.kind",

@@ -136,6 +136,12 @@ pub struct Disk {
     /// The disk's number, from 1; `None` means the previous disk's number plus one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub number: Option<u32>,
+    /// The disk's pool; `None` means the main pool.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pool: Option<String>,
+    /// The disk is left out of backups.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub skips_backup: bool,
 }
 
 /// A network interface of a virtual machine.
@@ -278,7 +284,7 @@ impl Vm {
 impl Disk {
     /// A disk that is numbered directly after the previous disk.
     pub fn new(bytes: u64, image: Image) -> Self {
-        Self { bytes, image, number: None }
+        Self { bytes, image, number: None, pool: None, skips_backup: false }
     }
 
     /// Adds the disk to an answers file, with its size at `key`.
@@ -286,6 +292,8 @@ impl Disk {
         let at = |key: &str| format!("{path}.{key}");
         file.set(&at("number"), self.number.filter(|number| *number > 1))?;
         file.set(&at(key), (self.bytes > 0).then(|| written::size(self.bytes)))?;
+        file.set(&at("pool"), &self.pool)?;
+        file.set(&at("backup"), self.skips_backup.then_some(false))?;
         match &self.image {
             Image::File { path } => file.set(&at("image"), format!("file:{path}")),
             Image::From(origin) => {

@@ -18,6 +18,9 @@ pub fn text(answers: &Answers) -> Result<String> {
         nodes,
         system,
         storage,
+        pools,
+        encryption,
+        link_encryption,
         hypervisor,
         packages,
         fix,
@@ -45,6 +48,13 @@ pub fn text(answers: &Answers) -> Result<String> {
         system.write(&mut file)?;
     }
     storage.write(&mut file)?;
+    for (index, pool) in pools.iter().enumerate() {
+        pool.write(&mut file, &format!("pools[{index}]"))?;
+    }
+    if let Some(encryption) = encryption {
+        encryption.write(&mut file)?;
+    }
+    file.set("link_encryption", Some(link_encryption).filter(|it| !it.is_default()))?;
     hypervisor.write(&mut file)?;
     file.set("packages.mirror", packages.mirror.as_deref().unwrap_or("none"))?;
     file.set("fix", fix)?;

@@ -12,12 +12,24 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ("Operate", &["status", "events", "web", "vm", "node", "recover", "drill"]),
     (
         CONDENSED_GROUP,
-        &["config", "backup", "update", "pool", "shutdown", "startup", "alerts", "witness", "report", "user"],
+        &[
+            "config",
+            "backup",
+            "update",
+            "pool",
+            "encryption",
+            "shutdown",
+            "startup",
+            "alerts",
+            "witness",
+            "report",
+            "user",
+            "undo",
+        ],
     ),
-    ("Remove", &["undo"]),
 ];
 
-/// The group that the short help lists on a single line, by command name only.
+/// The group that the short help lists by command name only.
 const CONDENSED_GROUP: &str = "Maintain";
 
 /// Commands to start with.
@@ -38,7 +50,9 @@ fn commands(cli: &Command, short: bool) -> String {
     let mut text = format!("{}\nUsage: hapair [COMMAND] [OPTIONS]      without a command: the wizard\n", about(cli));
     for (group, names) in GROUPS {
         if short && *group == CONDENSED_GROUP {
-            let _ = writeln!(text, "{group:9} {}", names.join(" "));
+            for (group, names) in [group, ""].into_iter().zip(names.chunks(names.len().div_ceil(2))) {
+                let _ = writeln!(text, "{group:9} {}", names.join(" "));
+            }
             continue;
         }
         let commands = names.iter().filter_map(|name| cli.find_subcommand(name));

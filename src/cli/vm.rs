@@ -171,6 +171,9 @@ pub struct NewVm {
     /// Size of the disk, such as 20G [default: the size of the image; 20G for an installer; else 1G]
     #[arg(long, value_name = "SIZE")]
     disk: Option<String>,
+    /// The pool for the VM's disks [default: main]
+    #[arg(long, value_name = "POOL", conflicts_with = "config")]
+    pool: Option<String>,
     /// Initial content of the disk: `demo`, `blank`, or an image on the first node (file:PATH) [default: demo]
     #[arg(long, value_name = "IMAGE", conflicts_with = "config")]
     image: Option<String>,

@@ -198,6 +198,8 @@ mod tests {
                 "addresses",
                 "network",
                 "watchdog",
+                "encryption",
+                "link-encryption",
                 "witness",
                 "alerts",
                 "backups",

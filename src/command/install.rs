@@ -81,7 +81,11 @@ pub fn run_with_images(setup: Setup, how: &Run<'_>) -> Result<u8> {
     }
     let setup = with_sizes(setup)?;
     let ended = if how.steps.is_none() { readdress::run(&setup, &how.options)? } else { None };
-    ended.map_or_else(|| run(&setup, how), Ok)
+    let code = ended.map_or_else(|| run(&setup, how), Ok)?;
+    if code == exit::DONE && how.steps.is_none() && !how.options.dry_run {
+        crate::features::ALL.iter().try_for_each(|feature| (feature.after_install)(&setup))?;
+    }
+    Ok(code)
 }
 
 /// Returns the setup with the sizes of all images written into the text of its answers.

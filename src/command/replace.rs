@@ -17,7 +17,7 @@ pub use self::system::NewSystem;
 use super::operation::sequence::{Sequence, remove_mark, set_mark};
 use super::operation::{Operation, Options, Runner, node_named};
 use super::{former_keys, install, print_message, prove, root_key, rotate_keys, vm};
-use crate::answers::{Layout, edit};
+use crate::answers::{Answers, Layout, MAIN_POOL, edit};
 use crate::diagnosis::status::ClusterStatus;
 use crate::exit;
 use crate::node::{At, Cmd, TransportError, host_key};
@@ -57,6 +57,25 @@ pub struct NewDisk {
     /// Allow all data on the disk to be destroyed; confirm with the disk's serial number or by-id name
     #[arg(long, value_name = "SERIAL")]
     erase: Option<String>,
+    /// The pool that the new disk is for
+    #[arg(long, value_name = "POOL", default_value = MAIN_POOL)]
+    pool: String,
+}
+
+impl NewDisk {
+    /// Returns the answers text with the new disk's device and consent.
+    fn apply(&self, answers: &Answers, at: At, text: &str) -> Result<String> {
+        if self.pool == MAIN_POOL {
+            return set(&set(text, at, "device", self.device.as_deref())?, at, "erase", self.erase.as_deref());
+        }
+        let mut pool = answers.pool(&self.pool).map_err(exit::WrongUsage)?;
+        let index = answers.pools.iter().position(|own| *own == pool).unwrap_or_default();
+        pool.devices[at] = self.device.clone().unwrap_or(pool.devices[at].clone());
+        pool.erase[at] = self.erase.clone().or(pool.erase[at].take());
+        // The second device is written even if it equals the first, because the text may have an earlier value.
+        let mut keys = pool.keys().into_iter().chain([("second_device", pool.devices[1].as_str())]);
+        keys.try_fold(text.to_owned(), |text, (key, value)| edit::set(&text, &format!("pools[{index}].{key}"), value))
+    }
 }
 
 /// New hardware, and how it differs from the answers.
@@ -75,8 +94,8 @@ pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) 
     let at = node_named(&setup.answers, name)?;
     let verb = if new.part == Part::Machine { "replace" } else { "replace-disk" };
     let command = format!("node {verb} {name}");
-    let text = set(&new.system.apply(at, setup.text()?)?, at, "device", new.disk.device.as_deref())?;
-    let text = new.bmc.apply(setup, at, &set(&text, at, "erase", new.disk.erase.as_deref())?)?;
+    let text = new.disk.apply(&setup.answers, at, &new.system.apply(at, setup.text()?)?)?;
+    let text = new.bmc.apply(setup, at, &text)?;
     let next = setup.edited(&text, None)?;
     Sequence::run(setup, &command, &["node", verb, name], options, |options| {
         if !new.system.is_set() {
@@ -198,7 +217,13 @@ fn stages(
         let runner = Runner::begin(setup, command, options)?;
         let session =
             runner.live(&Setup::connect_available, RequiredNodes::Both("the new disk is set up from both nodes"))?;
-        let release = Operation::load(setup, &Invocation::new("node-release-disk", json!({"node": name})))?;
+        let release = Operation::load(
+            setup,
+            &Invocation::new(
+                "node-release-disk",
+                json!({"node": name, "group": crate::pair::lvm::group(&new.disk.pool)}),
+            ),
+        )?;
         let code = runner.execute(&session, Operation { summary: Box::new(|_| Ok(Vec::new())), ..release })?;
         if code != exit::DONE {
             return Ok(code);
@@ -268,7 +293,10 @@ fn check_direction(setup: &Setup, status: &ClusterStatus, at: At, continued: boo
     let ours = || status.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty());
     let disk = |mirror: &Mirror, at| mirror.on(at).map_or(DiskState::NotUp, Replica::disk);
     let is_online = status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.online);
-    let has_storage = ours().next().is_some() || status.nodes[at].as_ref().is_ok_and(|node| node.pool.is_some());
+    // A pool that no mirror uses shows its failure only by its absence.
+    let lacks = |pool: &str| status.nodes[at].as_ref().is_ok_and(|node| !node.pools.contains_key(pool));
+    let has_storage =
+        (ours().next().is_some() || !lacks(MAIN_POOL)) && !setup.answers.pools.iter().any(|pool| lacks(&pool.name));
     if !continued && is_online && has_storage && ours().all(|mirror| disk(mirror, at) == DiskState::UpToDate) {
         let what = format!("{name} is a member of the cluster, and its copies are up to date");
         let next = format!("check the name; to change working hardware: hapair node drain {name}, then power it off");

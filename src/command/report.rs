@@ -29,7 +29,7 @@ const NODE_QUERIES: [(&str, &str); 10] = [
     ("resources", "crm_mon -1 --inactive --failcounts"),
     ("constraints", "cibadmin -Q -o constraints"),
     ("DRBD", "cat /proc/drbd /proc/mdstat"),
-    ("volumes", "lvs -a hapair"),
+    ("volumes", "lvs -a"),
     ("the kernel on DRBD", "journalctl -q -o short-iso _TRANSPORT=kernel --grep 'drbd|thin' -n 300"),
 ];
 

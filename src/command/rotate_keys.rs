@@ -1,4 +1,4 @@
-//! `hapair config rotate-keys`: new keys for Corosync, DRBD and the nodes' SSH, while the guests run.
+//! `hapair config rotate-keys`: new keys for Corosync, DRBD, the encrypted link and the nodes' SSH, while the guests run.
 
 use anyhow::Result;
 use serde_json::json;
@@ -48,10 +48,16 @@ fn rotate(setup: &Setup, options: &Options<'_>, may_repair: bool) -> Result<u8> 
         let next = "`hapair status` says what to do";
         return refuse("keys are replaced only while both nodes are in the cluster and all mirrors are healthy", next);
     }
-    let keyed = runner.install_plan(&session)?.0.only(|action| match action.any() {
+    let whole = runner.install_plan(&session)?.0;
+    let mut keyed = whole.only(|action| match action.any() {
         Some(Action::File(file)) => file.secret && file.path.starts_with("/etc/drbd"),
         other => matches!(other, Some(Action::DrbdConnection(_) | Action::ClusterKey(_))),
     });
+    // The tunnel's key is derived from DRBD's secret.
+    let tunnel = whole
+        .step("link-encryption")
+        .filter(|step| !step.actions.is_empty() && session.survey.found.has_link_encryption);
+    keyed.steps.splice(..0, tunnel.cloned());
     let variables = json!({"nodes": setup.answers.names(), "run": run_id()});
     let mut operation = Operation::load(setup, &Invocation::new("config-rotate-keys", variables))?;
     operation.plan.steps.splice(..0, keyed.steps);

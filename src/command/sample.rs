@@ -10,8 +10,9 @@ use anyhow::{Context as _, Result};
 
 use crate::node::local::Local;
 use crate::node::{Cmd, Transport as _};
-use crate::pair::lvm::usage;
+use crate::pair::lvm::{self, usage};
 use crate::pair::metrics::counters::{self, Counters, DOMSTATS};
+use crate::pair::metrics::history::pool_file;
 use crate::pair::metrics::history::{FOLDER, History};
 use crate::pair::metrics::{LATEST, Pool, Sample, to_f64};
 
@@ -49,12 +50,15 @@ pub fn run() -> Result<()> {
     };
     sample.node.map(|usage| add("node", usage.values())).transpose()?;
     sample.vms.iter().try_for_each(|(name, usage)| add(&format!("vm-{name}"), usage.values()).map(drop))?;
-    let pool = Path::new("/dev/hapair").exists().then(|| ask(usage::read())).flatten();
-    let pool = pool.as_ref().and_then(usage::bytes).map(|[used, size]| {
-        let history = add("pool", [to_f64(used), to_f64(size), 0.0, 0.0, 0.0, 0.0])?;
-        anyhow::Ok(Pool { used, size, full_in_days: history.days_until(sample.time, to_f64(used), to_f64(size)) })
-    });
-    sample.pool = pool.transpose()?;
+    let pools = Some(lvm::active_pools()).filter(|pools| !pools.is_empty()).and_then(|pools| ask(usage::read(pools)));
+    for (name, usage) in pools.iter().flat_map(usage::parse) {
+        let (used, size) = (usage.used_bytes, usage.size_bytes);
+        let history = add(&pool_file(&name), [to_f64(used), to_f64(size), 0.0, 0.0, 0.0, 0.0])?;
+        sample.pools.insert(
+            name,
+            Pool { used, size, full_in_days: history.days_until(sample.time, to_f64(used), to_f64(size)) },
+        );
+    }
     replace(READINGS, &serde_json::to_string(&(node, guests))?)?;
     replace(LATEST, &serde_json::to_string(&sample)?)?;
     forget_removed_vms();

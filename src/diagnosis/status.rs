@@ -8,6 +8,7 @@ pub mod guest;
 mod handler;
 pub mod hardware;
 mod left;
+mod link;
 pub mod loss;
 mod member;
 pub mod memory;

@@ -149,6 +149,16 @@ pub fn adapt_answers(mut answers: Answers, ground: &LabEnvironment) -> (Answers,
     for ups in std::mem::take(&mut answers.ups) {
         change("ups".to_owned(), ups.name(), "none: the machines have no UPS");
     }
+    for pool in std::mem::take(&mut answers.pools) {
+        change(format!("pools.{}", pool.name), pool.devices[0].clone(), "none: the machines have only the main pool");
+    }
+    if let Some(encryption) = answers.encryption.take() {
+        change(
+            "encryption".to_owned(),
+            encryption.describe(),
+            "none: the machines have neither a TPM nor a Tang server",
+        );
+    }
     for bond in std::mem::take(&mut answers.bonds) {
         change(format!("bonds.{}", bond.name), bond.members[0].join(", "), "none: the machines have other interfaces");
     }
@@ -158,6 +168,9 @@ pub fn adapt_answers(mut answers: Answers, ground: &LabEnvironment) -> (Answers,
     let mut numbers = (1..=recorder::MOST_GUESTS).filter(|_| ground.hypervisor == LabProfile::Uml);
     for vm in &mut answers.vms {
         shrink_vm(vm, &mut change);
+        if let VmSource::Made { disks, .. } = &mut vm.source {
+            disks.iter_mut().for_each(|disk| disk.pool = None);
+        }
         connect(vm, numbers.next(), &mut change);
     }
     // The proofs watch the first VM's writes, and a blank disk has no system that could write.

@@ -19,6 +19,10 @@ const EMULATOR_MIB: u64 = 192;
 /// The packages that a witness setup needs, on the nodes and on the witness.
 const WITNESS: [&str; 2] = ["corosync-qdevice", "corosync-qnetd"];
 
+/// The packages for encrypted links and disks, on the nodes and on the witness.
+const ENCRYPTION: &str =
+    "charon-systemd strongswan-swanctl libstrongswan-standard-plugins cryptsetup-bin clevis clevis-tpm2 tang";
+
 /// The specification of the machines for these answers.
 pub(super) fn spec(
     args: &Options,
@@ -66,6 +70,7 @@ pub(super) fn spec(
         offered.extend(platform.packages(&["bridge", "cloud_init", "tpm", "uefi_kvm"]).into_iter().map(str::to_owned));
         offered
             .extend(["netplan.io", "restic", "curl", "ca-certificates", "qemu-guest-agent", "fio"].map(str::to_owned));
+        offered.extend(ENCRYPTION.split(' ').map(str::to_owned));
         offered.extend(
             ["isc-dhcp-client", "dhcpcd-base", "mdadm", "nut-server", "sudo", "systemd-timesyncd"].map(str::to_owned),
         );

@@ -43,6 +43,8 @@ use crate::pair::device::split;
 use crate::pair::guest_check;
 
 const WEB_UNIT: &str = "/etc/systemd/system/hapair-web.service";
+/// A node has this script while its link is encrypted.
+const LINK_SCRIPT: &str = "/usr/local/sbin/hapair-link";
 
 /// Files whose first lines are read by one process; missing files are skipped.
 const FILES: &[&str] = &[
@@ -67,6 +69,7 @@ const FILES: &[&str] = &[
     "/sys/class/dmi/id/product_uuid",
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/product_name",
+    LINK_SCRIPT,
     cpu::RECORD,
     guest_check::TABLE,
     WEB_UNIT,
@@ -119,6 +122,8 @@ pub struct Facts {
     pub has_checks: bool,
     /// An install has set up the web page.
     pub has_web: bool,
+    /// An install has set up IPsec to the peer.
+    pub has_link_encryption: bool,
     /// The node's watchdog has been tested for fencing without a shared disk.
     pub has_watchdog: bool,
     /// UUIDs and machine types of VMs.
@@ -339,6 +344,7 @@ pub fn evaluate_at_depth(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         volumes: blocks.volumes,
         features: features::sections().filter(|it| !file(it.marker).is_empty()).map(|it| it.key).collect(),
         is_live: !file(LIVE_MARKER).is_empty(),
+        has_link_encryption: !file(LINK_SCRIPT).is_empty(),
         has_web: !file(WEB_UNIT).is_empty(),
         has_checks: !file(guest_check::TABLE).is_empty(),
         has_watchdog: !file(WATCHDOG_TEST).is_empty(),

@@ -1,8 +1,13 @@
-# Who owns a device according to LVM, and what the volume group of the VMs holds: $1 device, $2 volume group. Lines "key=value".
+# Who owns a device according to LVM, and what the volume groups hold: $1 device, $2 its volume group. Lines "key=value".
 real=${1:+$(readlink -f "$1" 2>/dev/null)}
 uuid=
 [ -r "/sys/block/${real#/dev/}/dm/uuid" ] && read -r uuid <"/sys/block/${real#/dev/}/dm/uuid"
 case $uuid in LVM-*) echo logical=yes ;; esac
+# LVM sees an encrypted device through the mapping that unlocks it.
+for holder in "/sys/class/block/${real#/dev/}"/holders/dm-*; do
+	[ -r "$holder/dm/uuid" ] && read -r uuid <"$holder/dm/uuid"
+	case $uuid in CRYPT-LUKS2-*) echo encrypted=yes && real=/dev/${holder##*/} && break ;; esac
+done
 command -v lvs >/dev/null 2>&1 || exit 0
 echo installed=yes
 # Otherwise LVM complains about every file descriptor that the caller has left open.
@@ -19,8 +24,8 @@ done <<END
 $disks
 END
 case $1$disks in
-"" | *"|$2|"*)
-	lvs --noheadings --units b --nosuffix --separator '|' -o lv_name,lv_size,lv_attr,lv_tags,data_percent,metadata_percent "$2" 2>/dev/null |
+"" | *"|hapair"*)
+	lvs --noheadings --units b --nosuffix --separator '|' -o lv_name,lv_size,lv_attr,lv_tags,data_percent,metadata_percent,vg_name 2>/dev/null |
 		while read -r volume; do printf 'volume=%s\n' "$volume"; done
 	;;
 esac

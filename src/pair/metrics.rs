@@ -58,8 +58,8 @@ pub struct Sample {
     pub node: Option<Usage>,
     /// The node's KVM guests, by name.
     pub vms: BTreeMap<String, Usage>,
-    /// Present only if each VM has its own mirror.
-    pub pool: Option<Pool>,
+    /// The pools by name, if each VM has its own mirror.
+    pub pools: BTreeMap<String, Pool>,
 }
 
 /// Converts to floating point. The precision lost above 2^53 is invisible in a graph.

@@ -16,25 +16,25 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::answers::{
-    Answers, Bond, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, Os, SyncRate, Verify, Vm,
-    VmSource,
+    Answers, Bond, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, MAIN_POOL, Network, NodeAnswers, Os,
+    Pool, SyncRate, Verify, Vm, VmSource,
 };
 use crate::features;
 use crate::node::At;
-use crate::pair::crashes;
 use crate::pair::drbd::VOLUME_MINOR_STEP;
 use crate::pair::facts::presence::DEFAULT_SSH_PORT;
 use crate::pair::facts::setup::{SOURCES, WATCHDOG_DRIVERS};
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::{Language, generation, iotune, masked};
 use crate::pair::vm_id::VmId;
+use crate::pair::{crashes, link_encryption};
 use crate::plan::platform::Platform;
 use crate::plan::secrets::Secrets;
 use crate::plan::step::when::Choices;
 
 pub(crate) use vm::TPM_VOLUME;
 pub(crate) use vm::{UEFI_VOLUME, UPLOADS, backing, interface_mac, vm_folder, vm_macs, volume_mib, volumes};
-use vm::{image, set_mirror_variables, vm_variables};
+use vm::{image, set_mirror_variables, set_pool_variables, vm_variables};
 pub use vm::{mirror, uuid, vm_disk};
 
 /// Facts that were found on the nodes and stay the same for a run.
@@ -54,6 +54,8 @@ pub struct StableFacts {
     pub ssh_ports: [Option<u16>; 2],
     /// Minor numbers of the DRBD resources configured on either node, by resource name.
     pub drbd_minors: BTreeMap<String, u32>,
+    /// For each node: the pool that DRBD's configuration names for each volume. Only `hapair vm disk move` changes it.
+    pub volume_pools: [BTreeMap<String, String>; 2],
     /// The node that has never been in the cluster, while its peer already has resources.
     pub new_node: Option<At>,
     /// The nodes that run hapair's live system. While there is one, only the steps that install the operating system can run.
@@ -76,6 +78,10 @@ pub struct StableFacts {
     pub has_web: bool,
     /// An earlier install has set up the method `watchdog`.
     pub has_watchdog: bool,
+    /// An earlier install has set up IPsec between the nodes.
+    pub has_link_encryption: bool,
+    /// The link between the nodes has no cable of its own.
+    pub is_link_shared: bool,
     /// The kernel has no nftables for IPv4, as is the case in Debian's User-Mode Linux.
     pub lacks_nftables: bool,
 }
@@ -108,6 +114,7 @@ impl VariableSource<'_> {
             "single": answers.is_single(),
             "system": system::variables(answers, at, &self.found.live),
             "storage": self.storage(),
+            "pools": answers.all_pools().iter().map(|it| pool(answers, it, at)).collect::<Vec<_>>(),
             "drbd": {
                 "device": format!("/dev/drbd{}", crate::pair::drbd::MINOR),
                 "minor": crate::pair::drbd::MINOR,
@@ -145,6 +152,7 @@ impl VariableSource<'_> {
             "networks": answers.networks.iter().map(|it| network(&it.on_nodes()[at])).collect::<Vec<_>>(),
             "bonds": answers.bonds.iter().map(|it| bond(it, at)).collect::<Vec<_>>(),
             "interfaces": interfaces(answers, at),
+            "protected": protected(answers),
             "watchdog_drivers": WATCHDOG_DRIVERS,
             "apt_sources": SOURCES,
             "vms": self.vms(),
@@ -188,6 +196,7 @@ impl VariableSource<'_> {
         let mut variables = vm_variables(self.answers, vm, &id);
         if let Some(number) = numbers.get(vm.name.as_str()) {
             set_mirror_variables(&mut variables, *number, self.answers);
+            set_pool_variables(&mut variables, vm, &self.found.volume_pools);
         }
         let known = self.found.vm_identities.get(&vm.name).cloned();
         // A guest defined before hapair added screens keeps its virtual hardware unchanged.
@@ -254,6 +263,8 @@ impl VariableSource<'_> {
     pub fn choices(&self, vm: Option<&Vm>) -> Choices {
         let answers = self.answers;
         let is_uml = matches!(answers.lab, Some(LabProfile::Uml | LabProfile::StandIn));
+        let encrypts_link =
+            link_encryption::is_wanted(answers, self.found.is_link_shared || self.found.has_link_encryption);
         let mut choices = Choices::from(
             [
                 ("platform", self.platform.id.clone()),
@@ -278,6 +289,7 @@ impl VariableSource<'_> {
                 ("checks", presence(answers.vms.iter().any(|vm| vm.check.is_some()), self.found.has_checks)),
                 ("web", presence(answers.web.is_some(), self.found.has_web)),
                 ("watchdog", presence(answers.fencing.method.watchdog().is_some(), self.found.has_watchdog)),
+                ("link_encryption", presence(encrypts_link, self.found.has_link_encryption)),
                 ("timing", choice_name(answers.timing)),
                 ("mirror", if answers.packages.mirror.is_some() { "set" } else { "none" }.to_owned()),
             ]
@@ -356,6 +368,32 @@ fn presence(in_answers: bool, installed: bool) -> String {
         (false, false) => "none",
     }
     .to_owned()
+}
+
+/// The variable `pool`, as seen from one node.
+pub(crate) fn pool(answers: &Answers, pool: &Pool, at: At) -> Value {
+    let is_main = pool.name == MAIN_POOL;
+    json!({
+        "name": pool.name,
+        "group": crate::pair::lvm::group(&pool.name),
+        "device": pool.devices[at],
+        "erase": pool.erase[at].as_deref().unwrap_or_default(),
+        // The name of the node's records about the device.
+        "record": if is_main { answers.storage.resource.clone() } else { format!("pool-{}", pool.name) },
+        "like": if is_main { "" } else { &answers.nodes[at].device },
+    })
+}
+
+/// The addresses that no guest may use: those of the nodes and of their BMCs.
+fn protected(answers: &Answers) -> Value {
+    let of_node = |node: &NodeAnswers| {
+        let own = node.interfaces.iter().map(|it| it.address).chain([node.address]).chain(node.second_address);
+        own.map(|address| address.to_string()).collect::<Vec<_>>()
+    };
+    let nodes: BTreeSet<String> = answers.nodes.iter().flat_map(of_node).collect();
+    let (addresses, names): (BTreeSet<&str>, BTreeSet<&str>) =
+        answers.bmc_hosts().into_iter().partition(|host| host.parse::<std::net::Ipv4Addr>().is_ok());
+    json!({"addresses": nodes.iter().map(String::as_str).chain(addresses).collect::<BTreeSet<_>>(), "names": names})
 }
 
 fn bond(bond: &Bond, at: At) -> Value {

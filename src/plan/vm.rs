@@ -2,6 +2,7 @@
 
 mod disk;
 mod gone;
+mod pool;
 mod preconditions;
 mod volumes;
 
@@ -10,12 +11,12 @@ use serde_json::json;
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::Device;
-use crate::pair::lvm::{GROUP, Lvm};
+use crate::pair::lvm::{Lvm, Volume};
 use crate::pair::refusal::{Refusal, RefusalKind};
 use crate::pair::unfinished::BEHIND;
 use crate::plan::action::join_ban;
 use crate::plan::operation::{Invocation, run_id};
-use crate::plan::variables::mirror;
+use crate::plan::variables::{backing, mirror};
 
 pub use disk::is_label;
 pub use gone::{delete_disk_plan, disk_exists_query};
@@ -79,6 +80,18 @@ pub struct Disks {
     pub drbd: [Vec<Option<Device>>; 2],
     /// Contents of the LVM pool on each node.
     pub lvm: [Lvm; 2],
+}
+
+impl Disks {
+    /// The volumes under the VM's mirror on a node. A volume in a pool that has failed is missing.
+    pub fn backing<'a>(&'a self, vm: &'a str, at: At) -> impl Iterator<Item = &'a Volume> {
+        self.volumes.iter().filter_map(move |number| self.lvm[at].volume(&backing(vm, *number)))
+    }
+
+    /// The pools of the VM's disks on a node, with one item for each disk.
+    pub fn pools<'a>(&'a self, vm: &'a str, at: At) -> impl Iterator<Item = &'a Volume> {
+        self.backing(vm, at).filter_map(move |volume| self.lvm[at].pool(&volume.pool))
+    }
 }
 
 /// A VM and its current state.
@@ -152,7 +165,6 @@ impl VmState<'_> {
         Ok(invocation.with(json!({
             "vm": self.name,
             "mirror": mirror(self.name),
-            "group": GROUP,
             "kvm": self.kvm,
             "absent": self.absent.map_or("", |at| self.nodes[at]),
             "cluster_node": self.nodes[self.cluster_node],

@@ -349,6 +349,8 @@ impl Setup {
             defined: facts.iter().flat_map(|facts| facts.vm_identities.defined.iter().cloned()).collect(),
             moment: crate::plan::operation::run_id(),
             features: facts.iter().flat_map(|facts| facts.features.iter().copied()).collect(),
+            has_link_encryption: facts.iter().any(|facts| facts.has_link_encryption),
+            is_link_shared: crate::pair::link_encryption::is_shared(&self.answers, facts),
             has_web: facts.iter().any(|facts| facts.has_web),
             has_checks: facts.iter().any(|facts| facts.has_checks),
             has_watchdog: facts.iter().any(|facts| facts.has_watchdog),
@@ -365,6 +367,7 @@ impl Setup {
             ssh_ports: At::BOTH.map(port),
             // Both nodes have the same files, but in the middle of an install only one may have them.
             drbd_minors: facts.iter().rev().flat_map(|facts| facts.presence.drbd_minors.iter().cloned()).collect(),
+            volume_pools: facts.each_ref().map(|facts| facts.presence.volume_pools.clone()),
             drbd_version: facts.iter().find_map(|facts| facts.kernel.drbd.clone()),
             link_bytes_per_second: first_copy::reported_link_speed(&self.answers, facts).unwrap_or_default(),
             // Under Xen a node does not see all features of its processor, and its guests are handled in another way.

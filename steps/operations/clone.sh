@@ -1,5 +1,5 @@
 # Comes after pause.sh. Makes the volumes of $2, a clone of $1, in the run $3; $4 is the peer and $5 the label of a snapshot, if any; then
-# SOURCE VOLUME of each. With the tag hapair-new, a volume gets new DRBD metadata and counts as equal to the peer's; with
+# GROUP/SOURCE VOLUME of each. With the tag hapair-new, a volume gets new DRBD metadata and counts as equal to the peer's; with
 # hapair-cloning it is refused.
 check() { grep -qsxF "$3" "/run/hapair/cloned-$2"; }
 
@@ -12,7 +12,7 @@ on_both() {
 }
 
 clear_unused() {
-	on_both "lvremove -q -y -S 'vg_name=hapair && lv_name=~\"^vm-${new}([+]|\$)\" && lv_tags={hapair-new || hapair-cloning}'"
+	on_both "lvremove -q -y -S 'vg_name=~^hapair && lv_name=~\"^vm-${new}([+]|\$)\" && lv_tags={hapair-new || hapair-cloning}'"
 }
 
 # Nothing is written meanwhile, and both copies are equal.
@@ -30,7 +30,7 @@ apply() {
 	shift 5
 	[ -n "$label" ] && [ -n "$peer" ] && tags= || tags='--addtag hapair-new'
 	while [ $# -ge 2 ]; do
-		take="${take}lvcreate -q -s -kn $tags --addtag hapair-cloning -n $2 hapair/$1; " volumes="$volumes hapair/$2"
+		take="${take}lvcreate -q -s -kn $tags --addtag hapair-cloning -n $2 $1; " volumes="$volumes ${1%/*}/$2"
 		shift 2
 	done
 	finish="lvchange -q --deltag hapair-cloning $volumes"

@@ -8,6 +8,8 @@ refused:
   - hapair itself runs on that node, and the other one has no hapair to take over
 example: { minors: "0", resync: true }
 actions:
+  - on: "{{ node }}"
+    script: { title: "check that {{ node }} will unlock its disks", files: [will_unlock.sh] }
   - include: node-drain
   - on: "{{ peer }}"
     script: { title: "check that {{ peer }} can go on alone", files: [may_go_down.sh], args: ["{{ node }}"] }

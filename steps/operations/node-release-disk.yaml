@@ -11,3 +11,4 @@ actions:
     script:
       title: detach the mirrors from the old pool, and remove its devices
       files: [release_pool.sh]
+      args: ["{{ group }}"]

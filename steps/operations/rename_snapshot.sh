@@ -3,9 +3,10 @@
 export LVM_SUPPRESS_FD_WARNINGS=1
 
 apply() {
-	for volume in $(lvs --noheadings -o lv_name hapair); do
-		case $volume in "$1+$2" | "$1+$2+"*) lvrename -q hapair "$volume" "$1+$3${volume#"$1+$2"}" || exit 1 ;; esac
+	for volume in $(lvs --noheadings -o lv_full_name); do
+		name=${volume#hapair*/}
+		case $name in "$1+$2" | "$1+$2+"*) lvrename -q "${volume%/*}" "$name" "$1+$3${name#"$1+$2"}" || exit 1 ;; esac
 	done
 }
 
-check() { ! lvs --noheadings -o lv_name hapair | sed 's/$/+/' | grep -qF " $1+$2+"; }
+check() { ! lvs --noheadings -o lv_full_name | sed -n 's|^ *hapair[^/]*\(/.*\)|\1+|p' | grep -qF "/$1+$2+"; }

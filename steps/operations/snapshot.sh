@@ -1,5 +1,5 @@
-# Comes after pause.sh. Takes a snapshot of each disk of a VM: $1 is the volume group, $2 the DRBD resource, $3 `disconnect`, `pause` or
-# nothing; then VOLUME SNAPSHOT of each.
+# Comes after pause.sh. Takes a snapshot of each disk of a VM: $1 is the DRBD resource, $2 `disconnect`, `pause` or nothing; then
+# GROUP/VOLUME SNAPSHOT of each.
 end() {
 	[ "$ended" -eq 0 ] || for volume in $taken; do lvremove -q -y "$volume"; done
 	[ -z "$paused" ] || resume_guest "$vm"
@@ -15,8 +15,8 @@ end() {
 
 apply() {
 	export LVM_SUPPRESS_FD_WARNINGS=1
-	group=$1 resource=$2 vm=${2#vm-} how=$3
-	shift 3
+	resource=$1 vm=${1#vm-} how=$2
+	shift 2
 	taken=
 	ended=1
 	trap 'end; exit $ended' EXIT
@@ -28,8 +28,8 @@ apply() {
 	pause) keep_here "$vm" && { is_paused "$vm" || pause_guest "$vm"; } || exit 1 ;;
 	esac
 	while [ $# -ge 2 ]; do
-		lvcreate -q -s -kn -n "$2" "$group/$1" || exit 1
-		taken="$taken $group/$2"
+		lvcreate -q -s -kn -n "$2" "$1" || exit 1
+		taken="$taken ${1%/*}/$2"
 		shift 2
 	done
 	[ "$how" != pause ] || is_paused "$vm" || { echo "$vm has been resumed meanwhile: try again" >&2 && exit 1; }
@@ -38,6 +38,6 @@ apply() {
 
 check() {
 	# The last one.
-	for volume; do :; done
-	LVM_SUPPRESS_FD_WARNINGS=1 lvs "$1/$volume" >/dev/null 2>&1
+	shift $(($# - 2))
+	LVM_SUPPRESS_FD_WARNINGS=1 lvs "${1%/*}/$2" >/dev/null 2>&1
 }

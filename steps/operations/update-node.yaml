@@ -14,6 +14,8 @@ actions:
     script: { title: upgrade the packages, files: [apt.sh, upgrade.sh], timeout: 14400 }
   - on: "{{ node }}"
     script: { title: check that the newest kernel has what the pair needs, files: [kernel.sh], more_args: modules }
+  - on: "{{ node }}"
+    script: { title: "check that {{ node }} will unlock its disks", files: [will_unlock.sh] }
   - on: "{{ peer }}"
     script: { title: "check that {{ peer }} can go on alone", files: [may_go_down.sh], args: ["{{ node }}"] }
   - if: fence

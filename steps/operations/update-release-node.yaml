@@ -30,6 +30,9 @@ actions:
   - on: "{{ node }}"
     if: drains
     script: { title: note that the node is drained, files: [update_note.sh], args: [release, drained] }
+  - on: "{{ node }}"
+    if: upgrades
+    script: { title: "check that {{ node }} will unlock its disks", files: [will_unlock.sh] }
   - on: "{{ peer }}"
     if: upgrades
     script: { title: "check that {{ peer }} can go on alone", files: [may_go_down.sh], args: ["{{ node }}"] }

@@ -8,6 +8,6 @@ example: { label: backup, volumes: [] }
 actions:
   - on: "{{ node }}"
     script:
-      title: "remove {{ group }}/{{ vm }}+{{ label }} on {{ node }}"
+      title: "remove {{ vm }}+{{ label }} on {{ node }}"
       files: [remove_volumes.sh]
       more_args: volumes

@@ -21,8 +21,8 @@ actions:
   - on: "{{ node }}"
     script:
       title: >-
-        snapshot {{ group }}/{{ vm }}+{{ label }} on
+        snapshot {{ vm }}+{{ label }} on
         {{ node }}{% if disconnects %}, which is disconnected meanwhile, so the VM can't fail over to it{% endif %}
       files: [device.sh, pause.sh, snapshot.sh]
-      args: ["{{ group }}", "{{ mirror }}", "{% if disconnects %}disconnect{% elif pauses %}pause{% endif %}"]
+      args: ["{{ mirror }}", "{% if disconnects %}disconnect{% elif pauses %}pause{% endif %}"]
       more_args: volumes

@@ -17,13 +17,13 @@ const LAYERS: [&str; 13] =
 /// The files of the core that import a file of a feature, with those features. All other files of the core know only the hooks in
 /// `src/features.rs`. A new feature adds itself to the files of `answers` at most.
 const SHARED: &[(&str, &[&str])] = &[
-    ("answers", &["alerts", "backup", "ups", "witness"]),
+    ("answers", &["alerts", "backup", "encryption", "ups", "witness"]),
     ("answers::load::build", &["witness"]),
     ("command::quorum", &["witness"]),
     ("command::script", &["witness"]),
     ("diagnosis::status::loss", &["witness"]),
     ("diagnosis::status::mirror", &["copies"]),
-    ("plan::action::kinds", &["backup", "witness"]),
+    ("plan::action::kinds", &["backup", "encryption", "witness"]),
     ("run::session", &["backup"]),
     ("run::setup::connect", &["witness"]),
 ];

@@ -81,7 +81,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
         match (call.program(), &words[..]) {
             ("blockdev", ["--getss", _]) => return Ok(Reply::line(512)),
             ("blockdev", ["--getsz", "/dev/mapper/hapair-pool_tdata"]) => {
-                return Ok(Reply::line(machine.disks.lvm.pool_bytes() / 512));
+                return Ok(Reply::line(machine.disks.lvm.pool_bytes("hapair") / 512));
             }
             ("blockdev", ["--getsize64", device]) => return Ok(Reply::line(machine.path(device).metadata()?.len())),
             ("lsblk", ["-ndo", "SERIAL", disk]) => {
@@ -110,7 +110,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
             // up space.
             ("fallocate", ["-l", "64M", file]) => std::fs::File::create(machine.path(file))?.set_len(64 << 20)?,
             ("nft", ["-f", _]) => machine.write("/sys/nftables", "table inet hapair {\n}")?,
-            ("nft", ["delete", "table", "inet", "hapair"]) => machine.remove("/sys/nftables"),
+            ("nft", ["delete", "table", "inet" | "bridge", "hapair"]) => machine.remove("/sys/nftables"),
             ("tc", ["filter", "add", "dev", card, .., "protocol", "17", "0xff", "action", _]) => {
                 world.on(boot.node).drops_udp[link(card)] = true;
             }

@@ -1,11 +1,12 @@
-//! LVM with the one volume group that hapair makes. A thin volume is a sparse file.
+//! LVM with the volume groups that hapair makes, whose volumes have different names. All groups fail and fill up together.
+//! A thin volume is a sparse file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use rustix::fs::SeekFrom;
 use serde::{Deserialize, Serialize};
 
@@ -20,36 +21,50 @@ const CHUNK: u64 = 64 << 10;
 const FAILED: u8 = 5;
 
 #[derive(Default, Serialize, Deserialize)]
-pub(crate) struct Group {
-    /// Every read and write of the group's disks fails.
+pub(crate) struct Lvm {
+    /// Every read and write of the groups' disks fails.
     pub(crate) has_failed: bool,
-    /// Every write waits, until the pool has grown.
+    /// Every write waits, until a pool has grown.
     pub(crate) is_full: bool,
-    /// The group's tag, once the group exists.
-    tag: Option<String>,
-    /// The group is not activated at boot.
-    pub(crate) is_manual: bool,
-    /// The physical volumes. For members of the group, the value is the number of extents that the pool uses.
-    disks: BTreeMap<String, Option<u64>>,
+    groups: BTreeMap<String, Group>,
+    /// The physical volumes. For a member of a group, the value has that group and the number of extents that its pool uses.
+    disks: BTreeMap<String, Option<(String, u64)>>,
     pub(crate) volumes: BTreeMap<String, Volume>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Group {
+    tag: String,
+    /// The group is not activated at boot.
+    is_manual: bool,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Volume {
     id: u64,
+    group: String,
     pub(crate) bytes: u64,
     tags: BTreeSet<String>,
     /// DRBD's metadata, which is stored separately from the data but copied into snapshots with it.
     pub(crate) drbd: Option<Metadata>,
 }
 
-impl Group {
+impl Lvm {
     pub(crate) fn has_disk(&self, disk: &str) -> bool {
         !self.has_failed && self.disks.contains_key(disk)
     }
 
-    pub(crate) fn pool_bytes(&self) -> u64 {
-        self.disks.values().flatten().sum::<u64>() * EXTENT
+    pub(crate) fn pool_bytes(&self, group: &str) -> u64 {
+        self.disks.values().flatten().filter(|(own, _)| own == group).map(|(_, extents)| extents).sum::<u64>() * EXTENT
+    }
+
+    pub(crate) fn is_manual(&self) -> bool {
+        self.groups.values().any(|group| group.is_manual)
+    }
+
+    /// `GROUP/NAME` of a volume.
+    pub(crate) fn full_name(&self, volume: &str) -> String {
+        format!("{}/{volume}", self.volumes.get(volume).map_or("hapair", |it| &it.group))
     }
 }
 
@@ -85,13 +100,21 @@ pub(crate) fn copy(from: &Path, to: &Path, bytes: u64) -> Result<File> {
 }
 
 pub(crate) fn activate(machine: &mut Machine) -> Result<()> {
-    let group = &machine.disks.lvm;
-    for name in group.volumes.keys().filter(|_| !group.has_failed) {
-        // The volume may be active already.
-        let _ = fs::hard_link(file(machine, name), machine.path(&format!("/dev/hapair/{name}")));
+    let lvm = &machine.disks.lvm;
+    if lvm.has_failed {
+        return Ok(());
     }
-    let mut used = group.disks.iter().filter(|(_, extents)| !group.has_failed && **extents > Some(0));
-    used.try_for_each(|(disk, _)| machine.write(&format!("/sys/block/{}/holders/dm-1", &disk[5..]), ""))
+    lvm.groups.keys().try_for_each(|group| fs::create_dir_all(machine.path(&format!("/dev/{group}"))))?;
+    for name in lvm.volumes.keys() {
+        // The volume may be active already.
+        let _ = fs::hard_link(file(machine, name), machine.path(&format!("/dev/{}", lvm.full_name(name))));
+    }
+    let mut used = lvm.disks.iter().filter(|(_, member)| member.as_ref().is_some_and(|(_, extents)| *extents > 0));
+    used.try_for_each(|(disk, _)| machine.write(&holder(disk), ""))
+}
+
+fn holder(disk: &str) -> String {
+    format!("/sys/block/{}/holders/dm-1", &disk[5..])
 }
 
 fn is_open(machine: &Machine, volume: &str) -> bool {
@@ -110,71 +133,112 @@ fn size(text: &str) -> Result<u64> {
 
 pub(crate) fn run(call: &Call) -> Result<Reply> {
     let known = match call.program() {
-        "lvs" | "pvs" | "vgs" => "-a -o= --noheadings --nosuffix --separator= --units=",
+        "lvs" | "pvs" | "vgs" => "-a -o= -S= --noheadings --nosuffix --separator= --units=",
         "lvcreate" => {
             "-V= -k= -l= -n|--name= -q -s|--snapshot -y --addtag= --chunksize= --discards= --ignoreactivationskip --ignoremonitoring \
              --permission= --thinpool= --type= --zero="
         }
         _ => "-K -L= -S|--select= -a= -f= -l= -q|--quiet -y --addtag= --config= --deltag= --setautoactivation=",
     };
+    // Unlike the others, vgremove takes `-f` alone.
+    let known = if call.program() == "vgremove" { "-f -q -y" } else { known };
     let (boot, options) = (call.boot(), call.options(known)?);
     boot.query(|world| {
         let (id, machine) = (world.serial(), &mut world.machines[boot.node]);
-        let group = &machine.disks.lvm;
-        let names: Vec<&str> = options.operands.iter().filter_map(|it| it.strip_prefix("hapair/")).collect();
-        let is_named = options.operands.iter().any(|it| it.starts_with("hapair")) || call.program() == "lvcreate";
-        if is_named && (group.has_failed || group.tag.is_none() && call.program() != "vgcreate") {
-            return Ok(Reply::failure(FAILED, "  Volume group \"hapair\" not found"));
+        let lvm = &machine.disks.lvm;
+        let words =
+            options.operands.iter().copied().chain(options.get("--thinpool")).map(|it| it.trim_start_matches("/dev/"));
+        let named = words.filter(|it| it.starts_with("hapair")).map(|it| it.split_once('/').unwrap_or((it, "")));
+        let named: Vec<(&str, &str)> = named.collect();
+        for (group, name) in &named {
+            if lvm.has_failed || !lvm.groups.contains_key(*group) && call.program() != "vgcreate" {
+                return Ok(Reply::failure(FAILED, format!("  Volume group \"{group}\" not found")));
+            } else if !["", "pool"].contains(name) && lvm.volumes.get(*name).is_none_or(|it| it.group != *group) {
+                return Ok(Reply::failure(FAILED, format!("  Failed to find logical volume \"{group}/{name}\"")));
+            } else if call.program() == "vgcreate" && !machine.list(&format!("/dev/{group}")).is_empty() {
+                return Ok(Reply::failure(FAILED, format!("  /dev/{group}: already exists in filesystem")));
+            }
         }
-        if let Some(name) = names.iter().find(|name| **name != "pool" && !group.volumes.contains_key(**name)) {
-            return Ok(Reply::failure(FAILED, format!("  Failed to find logical volume \"hapair/{name}\"")));
-        }
-        if call.program() == "vgcreate" && !machine.list("/dev/hapair").is_empty() {
-            return Ok(Reply::failure(FAILED, "  /dev/hapair: already exists in filesystem"));
-        }
+        let group = named.first().map(|(group, _)| *group);
+        let names: Vec<&str> =
+            named.iter().map(|(_, name)| *name).filter(|name| !["", "pool"].contains(name)).collect();
         match call.program() {
-            "lvs" | "pvs" | "vgs" => report(machine, call.program(), &options, &names),
+            "lvs" | "pvs" | "vgs" => report(machine, call.program(), &options, group, &names),
             "lvmconfig" => {
                 let (text, key) =
                     (machine.read("/etc/lvm/lvmlocal.conf"), options.operands[0].trim_start_matches("devices/"));
                 Ok(text.lines().find(|line| line.contains(key)).map_or(Reply::OK.with_code(FAILED), Reply::line))
             }
-            "lvremove" => remove(machine, &options, &names),
-            program => change(machine, program, &options, &names, id),
+            "lvremove" => remove(machine, &options, group, &names),
+            "pvcreate" | "pvremove" | "vgcreate" | "vgextend" | "vgremove" | "vgchange" => {
+                change_group(machine, call.program(), &options, group.unwrap_or_default())
+            }
+            program => change(machine, program, &options, group.context("no volume group is named")?, &names, id),
         }
     })?
 }
 
-fn change(machine: &mut Machine, program: &str, options: &Options<'_>, names: &[&str], id: u64) -> Result<Reply> {
-    let (group, most) = (&mut machine.disks.lvm, Some(DISK_BYTES / EXTENT * 99 / 100));
-    match (program, &options.operands[..], names) {
+fn change_group(machine: &mut Machine, program: &str, options: &Options<'_>, group: &str) -> Result<Reply> {
+    let lvm = &mut machine.disks.lvm;
+    match (program, &options.operands[..]) {
         // The disk that has failed may still be fitted, but LVM finds nothing on it.
-        ("pvcreate", [disk], _) if group.has_failed && !group.disks.contains_key(*disk) => {
-            *group = Group { disks: [((*disk).to_owned(), None)].into(), ..Group::default() };
+        ("pvcreate", [disk]) if lvm.has_failed && !lvm.disks.contains_key(*disk) => {
+            *lvm = Lvm { disks: [((*disk).to_owned(), None)].into(), ..Lvm::default() };
         }
-        ("pvcreate", [disk], _) => drop(group.disks.insert((*disk).to_owned(), None)),
-        ("vgcreate" | "vgextend", ["hapair", disk], _) => {
-            *group.disks.get_mut(*disk).context("that is no physical volume")? = Some(0);
-            group.tag = options.get("--addtag").map(str::to_owned).or(group.tag.take());
+        ("pvcreate", [disk]) => drop(lvm.disks.insert((*disk).to_owned(), None)),
+        ("pvremove", [disk]) => {
+            lvm.disks.remove(*disk);
+            machine.remove(&holder(disk));
         }
-        ("lvcreate", ["hapair"], _) if options.get("--type") == Some("thin-pool") => {
-            group.disks.values_mut().for_each(|it| *it = most);
+        ("vgcreate" | "vgextend", [_, disk]) => {
+            *lvm.disks.get_mut(*disk).context("that is no physical volume")? = Some((group.to_owned(), 0));
+            let new = options.get("--addtag").map(|tag| Group { tag: tag.to_owned(), is_manual: false });
+            lvm.groups.extend(new.map(|new| (group.to_owned(), new)));
         }
-        ("lvextend", ["hapair/pool", disk], _) => {
-            group.disks.insert((*disk).to_owned(), most);
-            group.is_full = false;
+        ("vgremove", _) => {
+            lvm.groups.remove(group);
+            lvm.volumes.retain(|_, volume| volume.group != group);
+            lvm.disks.values_mut().for_each(|member| drop(member.take_if(|(own, _)| own == group)));
+            fs::remove_dir_all(machine.path(&format!("/dev/{group}")))?;
+        }
+        ("vgchange", _) if options.has("--setautoactivation") => {
+            lvm.groups.get_mut(group).unwrap().is_manual = options.get("--setautoactivation") == Some("n");
+        }
+        ("vgchange", _) if options.get("-a") == Some("y") => {}
+        _ => return unknown(),
+    }
+    activate(machine).map(|()| Reply::OK)
+}
+
+fn change(
+    machine: &mut Machine,
+    program: &str,
+    options: &Options<'_>,
+    group: &str,
+    names: &[&str],
+    id: u64,
+) -> Result<Reply> {
+    let (lvm, most) = (&mut machine.disks.lvm, DISK_BYTES / EXTENT * 99 / 100);
+    match (program, &options.operands[..], names) {
+        ("lvcreate", ..) if options.get("--type") == Some("thin-pool") => {
+            lvm.disks.values_mut().flatten().filter(|(own, _)| own == group).for_each(|(_, extents)| *extents = most);
+        }
+        ("lvextend", [_, disk], []) => {
+            lvm.disks.insert((*disk).to_owned(), Some((group.to_owned(), most)));
+            lvm.is_full = false;
         }
         ("lvcreate", _, [] | [_]) => {
             let (name, tags) = (options.require("-n")?, options.all("--addtag").map(str::to_owned).collect());
-            if group.volumes.contains_key(name) {
+            if let Some(Volume { group: own, .. }) = lvm.volumes.get(name) {
+                ensure!(own == group, "two volume groups would have a volume {name}");
                 return Ok(Reply::failure(
                     FAILED,
-                    format!("  Logical Volume \"{name}\" already exists in volume group \"hapair\""),
+                    format!("  Logical Volume \"{name}\" already exists in volume group \"{group}\""),
                 ));
             }
-            let origin = names.first().map(|origin| group.volumes[*origin].clone()).unwrap_or_default();
+            let origin = names.first().map(|origin| lvm.volumes[*origin].clone()).unwrap_or_default();
             let bytes = options.get("-V").map_or(Ok(origin.bytes), size)?;
-            group.volumes.insert(name.to_owned(), Volume { id, bytes, tags, drbd: origin.drbd });
+            lvm.volumes.insert(name.to_owned(), Volume { id, group: group.to_owned(), bytes, tags, drbd: origin.drbd });
             let new = file(machine, name);
             names
                 .first()
@@ -182,39 +246,36 @@ fn change(machine: &mut Machine, program: &str, options: &Options<'_>, names: &[
         }
         ("lvextend", _, [name]) => {
             let bytes = size(options.require("-L")?)?;
-            group.volumes.get_mut(*name).unwrap().bytes = bytes;
+            lvm.volumes.get_mut(*name).unwrap().bytes = bytes;
             let volume = File::options().write(true).open(file(machine, name))?;
             let written = volume.metadata()?.modified()?;
             volume.set_len(bytes)?;
             volume.set_modified(written)?;
         }
-        ("lvrename", ["hapair", old, new], _) => {
-            let volume = group.volumes.remove(*old).context("there is no such volume")?;
-            group.volumes.insert((*new).to_owned(), volume);
-            machine.remove(&format!("/dev/hapair/{old}"));
+        ("lvrename", [_, old, new], _) => {
+            let volume = lvm.volumes.remove(*old).context("there is no such volume")?;
+            lvm.volumes.insert((*new).to_owned(), volume);
+            machine.remove(&format!("/dev/{group}/{old}"));
             fs::rename(file(machine, old), file(machine, new))?;
         }
         ("lvchange", ..) if options.has("--deltag") => {
             for name in names {
-                group.volumes.get_mut(*name).unwrap().tags.retain(|tag| options.all("--deltag").all(|it| it != tag));
+                lvm.volumes.get_mut(*name).unwrap().tags.retain(|tag| options.all("--deltag").all(|it| it != tag));
             }
         }
-        ("vgchange", ..) if options.has("--setautoactivation") => {
-            group.is_manual = options.get("--setautoactivation") == Some("n");
-        }
-        ("lvchange" | "vgchange", ..) if options.get("-a") == Some("y") => {}
+        ("lvchange", ..) if options.get("-a") == Some("y") => {}
         _ => return unknown(),
     }
     activate(machine).map(|()| Reply::OK)
 }
 
-fn remove(machine: &mut Machine, options: &Options<'_>, names: &[&str]) -> Result<Reply> {
+fn remove(machine: &mut Machine, options: &Options<'_>, group: Option<&str>, names: &[&str]) -> Result<Reply> {
     const UNUSED_CLONE: [&str; 2] =
-        ["vg_name=hapair && lv_name=~\"^", "([+]|$)\" && lv_tags={hapair-new || hapair-cloning}"];
+        ["vg_name=~^hapair && lv_name=~\"^", "([+]|$)\" && lv_tags={hapair-new || hapair-cloning}"];
     for (name, volume) in machine.disks.lvm.volumes.clone() {
         let is_meant = match options.get("-S") {
             None => names.contains(&name.as_str()),
-            Some("lv_name =~ ^_backup") => name.starts_with("_backup"),
+            Some("lv_name =~ ^_backup") => name.starts_with("_backup") && group == Some(&volume.group),
             Some(other) => {
                 let mirror = other
                     .strip_prefix(UNUSED_CLONE[0])
@@ -224,104 +285,134 @@ fn remove(machine: &mut Machine, options: &Options<'_>, names: &[&str]) -> Resul
             }
         };
         if is_meant && is_open(machine, &name) {
-            return Ok(Reply::failure(FAILED, format!("  Logical volume hapair/{name} is used by another device.")));
+            return Ok(Reply::failure(
+                FAILED,
+                format!("  Logical volume {}/{name} is used by another device.", volume.group),
+            ));
         } else if is_meant {
             machine.disks.lvm.volumes.remove(&name);
-            machine.remove(&format!("/dev/hapair/{name}"));
+            machine.remove(&format!("/dev/{}/{name}", volume.group));
             fs::remove_file(file(machine, &name))?;
         }
     }
     Ok(Reply::OK)
 }
 
-fn report(machine: &Machine, program: &str, options: &Options<'_>, names: &[&str]) -> Result<Reply> {
-    let (group, shift) = (&machine.disks.lvm, if options.get("--units") == Some("m") { 20 } else { 0 });
-    let mut rows: Vec<&str> = match program {
-        _ if group.has_failed => Vec::new(),
-        "vgs" => group.tag.iter().map(|_| "hapair").collect(),
-        "pvs" => group.disks.keys().map(String::as_str).collect(),
-        _ => (group.pool_bytes() > 0)
-            .then_some("pool")
-            .into_iter()
-            .chain(group.volumes.keys().map(String::as_str))
+fn report(
+    machine: &Machine,
+    program: &str,
+    options: &Options<'_>,
+    group: Option<&str>,
+    names: &[&str],
+) -> Result<Reply> {
+    let (lvm, shift) = (&machine.disks.lvm, if options.get("--units") == Some("m") { 20 } else { 0 });
+    let group = options
+        .get("-S")
+        .map_or(Ok(group), |select| select.strip_prefix("vg_name=").map(Some).map_or_else(unknown, Ok))?;
+    // Each row has its group, and the name of its volume or disk.
+    let mut rows: Vec<(&str, &str)> = match program {
+        _ if lvm.has_failed => Vec::new(),
+        "vgs" => lvm.groups.keys().map(|group| (group.as_str(), "")).collect(),
+        "pvs" => lvm
+            .disks
+            .iter()
+            .map(|(disk, member)| (member.as_ref().map_or("", |(group, _)| group), disk.as_str()))
             .collect(),
+        _ => {
+            let pools =
+                lvm.groups.keys().filter(|group| lvm.pool_bytes(group) > 0).map(|group| (group.as_str(), "pool"));
+            pools.chain(lvm.volumes.iter().map(|(name, volume)| (volume.group.as_str(), name.as_str()))).collect()
+        }
     };
     let wanted = if program == "pvs" { &options.operands } else { names };
-    rows.retain(|row| wanted.is_empty() || wanted.contains(row));
-    let value = |row: &str, field: &str| {
-        Ok(match (field, group.volumes.get(row)) {
+    rows.retain(|(own, row)| (wanted.is_empty() || wanted.contains(row)) && group.is_none_or(|group| group == *own));
+    let value = |(group, row): (&str, &str), field: &str| {
+        Ok(match (field, lvm.volumes.get(row)) {
             ("lv_name" | "pv_name", _) => row.to_owned(),
-            ("vg_name" | "vg_tags", _) if group.disks.get(row) == Some(&None) => String::new(),
-            ("vg_name", _) => "hapair".to_owned(),
-            ("vg_tags", _) => group.tag.clone().unwrap_or_default(),
-            ("vg_autoactivation", _) => if group.is_manual { "" } else { "enabled" }.to_owned(),
+            ("lv_full_name", _) => format!("{group}/{row}"),
+            ("vg_name", _) => group.to_owned(),
+            ("vg_tags", _) => lvm.groups.get(group).map(|it| it.tag.clone()).unwrap_or_default(),
+            ("vg_autoactivation", _) => if lvm.groups[group].is_manual { "" } else { "enabled" }.to_owned(),
             ("vg_free", _) => (DISK_BYTES / 100).to_string(),
-            ("pv_pe_alloc_count", _) => group.disks[row].unwrap_or(0).to_string(),
-            ("lv_size", volume) => (volume.map_or(group.pool_bytes(), |it| it.bytes) >> shift).to_string(),
+            ("pv_pe_alloc_count", _) => lvm.disks[row].as_ref().map_or(0, |(_, extents)| *extents).to_string(),
+            ("lv_size", volume) => (volume.map_or(lvm.pool_bytes(group), |it| it.bytes) >> shift).to_string(),
             ("lv_attr", None) => "twi-aotz--".to_owned(),
             ("lv_attr", _) => format!("Vwi-a{}tz--", if is_open(machine, row) { 'o' } else { '-' }),
             ("lv_tags", Some(volume)) => Vec::from_iter(volume.tags.clone()).join(","),
             ("lv_uuid" | "thin_id", Some(volume)) => volume.id.to_string(),
-            ("data_percent", None) => format!("{}.00", used_thousandths(machine) / 10),
+            ("data_percent", None) => format!("{}.00", used_thousandths(machine, group) / 10),
             ("data_percent", _) | ("metadata_percent", None) => "1.00".to_owned(),
             ("lv_tags" | "lv_uuid" | "thin_id" | "metadata_percent", _) => String::new(),
             _ => return unknown(),
         })
     };
-    let line = |row: &&str| {
-        let values = options.get("-o").unwrap_or("lv_name").split(',').map(|field| value(row, field));
+    let line = |row: &(&str, &str)| {
+        let values = options.get("-o").unwrap_or("lv_name").split(',').map(|field| value(*row, field));
         Ok(format!("  {}", values.collect::<Result<Vec<_>>>()?.join(options.get("--separator").unwrap_or(" "))))
     };
     let code = if rows.len() < wanted.len() { FAILED } else { 0 };
     Ok(Reply::lines(rows.iter().map(line).collect::<Result<Vec<_>>>()?).with_code(code))
 }
 
-/// How much of the pool is in use, in thousandths. A test sets the size of each snapshot in /run/snapshot-size.
-fn used_thousandths(machine: &Machine) -> usize {
-    let group = &machine.disks.lvm;
-    let snapshots = group.volumes.keys().filter(|name| !name.starts_with("vm-") && name.contains('+')).count();
-    let of_snapshots = snapshots * machine.read("/run/snapshot-size").trim().parse().unwrap_or(0);
-    if group.is_full { 1000 } else { 10 + of_snapshots }
+/// How much of a pool is in use, in thousandths. A test sets the size of each snapshot in /run/snapshot-size.
+fn used_thousandths(machine: &Machine, group: &str) -> usize {
+    let lvm = &machine.disks.lvm;
+    let snapshots =
+        lvm.volumes.iter().filter(|(name, it)| it.group == group && !name.starts_with("vm-") && name.contains('+'));
+    let of_snapshots = snapshots.count() * machine.read("/run/snapshot-size").trim().parse().unwrap_or(0);
+    if lvm.is_full { 1000 } else { 10 + of_snapshots }
 }
 
-fn pool_status(machine: &Machine) -> String {
-    let group = &machine.disks.lvm;
-    let mode = if group.is_full { "out_of_data_space" } else { "rw" };
-    format!("0 {} thin-pool 1 41/4096 {}/1000 - {mode}", group.pool_bytes() / 512, used_thousandths(machine))
+fn pool_status(machine: &Machine, group: &str) -> String {
+    let lvm = &machine.disks.lvm;
+    let mode = if lvm.is_full { "out_of_data_space" } else { "rw" };
+    format!("0 {} thin-pool 1 41/4096 {}/1000 - {mode}", lvm.pool_bytes(group) / 512, used_thousandths(machine, group))
 }
 
 pub(crate) fn device_mapper(call: &Call) -> Result<Reply> {
     call.boot().query(|world| {
         let machine = &world.machines[call.boot().node];
-        let group = &machine.disks.lvm;
+        let lvm = &machine.disks.lvm;
+        let selected = |select: &str| select.strip_prefix("vg_name=").map(str::to_owned).map_or_else(unknown, Ok);
         Ok(match call.words()[..] {
-            ["info", "-c", "--noheadings", "-o", "name", "-S", "vg_name=hapair"] => {
-                Reply::lines(machine.list("/dev/hapair").iter().map(|name| format!("hapair-{name}")))
+            ["info", "-c", "--noheadings", "-o", "name", "-S", select] => {
+                let group = selected(select)?;
+                Reply::lines(machine.list(&format!("/dev/{group}")).iter().map(|name| format!("{group}-{name}")))
             }
-            ["remove", "-S", "vg_name=hapair"] => {
-                for name in machine.list("/dev/hapair").iter().filter(|name| !is_open(machine, name)) {
-                    fs::remove_file(machine.path(&format!("/dev/hapair/{name}")))?;
+            ["remove", "-S", select] => {
+                let folder = format!("/dev/{}", selected(select)?);
+                for name in machine.list(&folder).iter().filter(|name| !is_open(machine, name)) {
+                    fs::remove_file(machine.path(&format!("{folder}/{name}")))?;
                 }
                 Reply::OK
             }
-            _ if group.pool_bytes() == 0 || group.has_failed => Reply::failure(1, "Device does not exist."),
-            ["status", "hapair-pool-tpool"] => Reply::line(pool_status(machine)),
+            _ if lvm.groups.is_empty() || lvm.has_failed => Reply::failure(1, "Device does not exist."),
             ["status", "--noflush"] => {
                 let volume = |(name, volume): (&String, &Volume)| {
                     let allocated = fs::metadata(file(machine, name))?.blocks();
-                    Ok(format!("hapair-{}: 0 {} thin {allocated} -", name.replace('-', "--"), volume.bytes / 512))
+                    Ok(format!(
+                        "{}-{}: 0 {} thin {allocated} -",
+                        volume.group,
+                        name.replace('-', "--"),
+                        volume.bytes / 512
+                    ))
                 };
-                let pool = format!("hapair-pool-tpool: {}", pool_status(machine));
-                Reply::lines(group.volumes.iter().map(volume).chain([Ok(pool)]).collect::<Result<Vec<_>>>()?)
+                let pools =
+                    lvm.groups.keys().map(|group| Ok(format!("{group}-pool-tpool: {}", pool_status(machine, group))));
+                Reply::lines(lvm.volumes.iter().map(volume).chain(pools).collect::<Result<Vec<_>>>()?)
             }
-            ["status", name] => {
-                let used = chunks(&file(machine, &name.trim_start_matches("hapair-").replace("--", "-")))?.len();
-                Reply::line(format!("0 0 thin {} -", used as u64 * CHUNK / 512))
-            }
-            ["message", "hapair-pool-tpool", "0", "reserve_metadata_snap" | "release_metadata_snap"] => Reply::OK,
+            ["status", device] => match device.split_once('-').context("that is no logical volume")? {
+                (group, _) if lvm.pool_bytes(group) == 0 => Reply::failure(1, "Device does not exist."),
+                (group, "pool-tpool") => Reply::line(pool_status(machine, group)),
+                (_, name) => {
+                    let used = chunks(&file(machine, &name.replace("--", "-")))?.len();
+                    Reply::line(format!("0 0 thin {} -", used as u64 * CHUNK / 512))
+                }
+            },
+            ["message", _, "0", "reserve_metadata_snap" | "release_metadata_snap"] => Reply::OK,
             ["--metadata-snap", "--snap1", left, "--snap2", right, _] => {
                 let by_id = |id: &str| {
-                    group.volumes.iter().find(|(_, it)| it.id.to_string() == id).context("no such thin volume")
+                    lvm.volumes.iter().find(|(_, it)| it.id.to_string() == id).context("no such thin volume")
                 };
                 let (left, right) = (chunks(&file(machine, by_id(left)?.0))?, chunks(&file(machine, by_id(right)?.0))?);
                 let range = |number: &u64| {

@@ -57,7 +57,7 @@ impl std::error::Error for PoweredOff {}
 /// The fake programs' persistent state on a machine's disks.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Disks {
-    pub(crate) lvm: lvm::Group,
+    pub(crate) lvm: lvm::Lvm,
     pub(crate) packages: apt::Packages,
     pub(crate) journal: journal::Journal,
 }
@@ -296,7 +296,11 @@ pub(crate) fn boot(world: &mut World, node: usize) -> Result<()> {
     let mut init = Command::new("nsenter");
     init.arg(format!("--net=/run/netns/{}", node + 1))
         .args(["unshare", "--mount", "--pid", "--uts", "--fork", "sh", "-ec"]);
-    init.arg(format!("rm -rf run/* sys/* dev/shm/* dev/hapair/* dev/drbd*\n{INIT}")).args(["sh", "root", NAMES[node]]);
+    init.arg(format!("rm -rf run/* sys/* dev/shm/* dev/hapair/* dev/hapair_* dev/drbd*\n{INIT}")).args([
+        "sh",
+        "root",
+        NAMES[node],
+    ]);
     let init = Daemon::start(init.current_dir(&machine.folder))?;
     let (published, systemd, drbd, guests, drops_udp) = Default::default();
     machine.system = Some(System {
@@ -315,7 +319,7 @@ pub(crate) fn boot(world: &mut World, node: usize) -> Result<()> {
     machine.write(IDENTITY, &serde_json::to_string(&boot)?)?;
     machine.write("/sys/proc/sys/kernel/random/boot_id", &format!("{id}\n"))?;
     hardware::describe(machine, node)?;
-    if !machine.disks.lvm.is_manual {
+    if !machine.disks.lvm.is_manual() {
         lvm::activate(machine)?;
     }
     machine.disks.journal.begin_boot();

@@ -20,7 +20,7 @@ const PROGRAMS: [(&str, Model); 18] = [
     ("upsc", nut::upsc),
     ("virsh", libvirt::virsh),
     (
-        "lvchange lvcreate lvextend lvmconfig lvremove lvrename lvs pvcreate pvs vgchange vgcreate vgextend vgs",
+        "lvchange lvcreate lvextend lvmconfig lvremove lvrename lvs pvcreate pvremove pvs vgchange vgcreate vgextend vgremove vgs",
         lvm::run,
     ),
     ("dmsetup thin_delta", lvm::device_mapper),

@@ -56,7 +56,7 @@ fn execute(world: &mut World, request: &str) -> Result<String> {
         ("fail-disk" | "restore-disk", _, Some(node)) => {
             world.machines[node].disks.lvm.has_failed = verb == "fail-disk";
         }
-        ("replace-disk", _, Some(node)) => world.machines[node].disks.lvm = lvm::Group::default(),
+        ("replace-disk", _, Some(node)) => world.machines[node].disks.lvm = lvm::Lvm::default(),
         ("replace-machine", _, Some(node @ ..WITNESS)) => world.machines[node].replace(&world.image, node)?,
         ("fill-pool", _, Some(node)) => world.machines[node].disks.lvm.is_full = true,
         ("fill-root", _, Some(node)) => shell(&world.machines[node].folder, FILL_ROOT, &[])?,

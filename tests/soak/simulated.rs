@@ -127,6 +127,9 @@ fn case_job((name, text): (&String, &String), more: &str) -> Job {
     Job::new(CASE, &format!("NAME={name} {pair} {more}"))
 }
 
+/// The scripts that only the scenario `encryption` runs, because the simulated pair has no dm-crypt.
+const NEED_DM_CRYPT: [&str; 3] = ["encrypt_begin.sh", "encrypt_data.sh", "will_unlock.sh"];
+
 #[test]
 fn each_case_has_its_log_and_each_operation_a_case() -> Result<()> {
     run_all(&cases()?.iter().map(|case| case_job(case, "")).collect::<Vec<_>>())?;
@@ -143,7 +146,7 @@ fn each_case_has_its_log_and_each_operation_a_case() -> Result<()> {
             unused.push(path);
         }
     }
-    unused.retain(|path| !NOT_NEEDED.iter().chain(&RUN_LOCALLY).any(|name| path.ends_with(name)));
+    unused.retain(|path| !NOT_NEEDED.iter().chain(&RUN_LOCALLY).chain(&NEED_DM_CRYPT).any(|name| path.ends_with(name)));
     ensure!(unused.is_empty(), "no case runs {unused:?}");
     Ok(())
 }

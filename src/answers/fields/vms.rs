@@ -35,6 +35,12 @@ pub(super) static FIELDS: &[Field] = &[
     ),
     text("vms[].disk", &form::DISK, Default("1G"), "Size of the VM's disk."),
     text(
+        "vms[].pool",
+        &form::POOL,
+        Optional,
+        "The pool of the VM's disks; by default `main`. To change the pool of an existing disk, run `hapair vm disk move`.",
+    ),
+    text(
         "vms[].image",
         &form::IMAGE,
         Default("demo"),
@@ -117,6 +123,13 @@ pub(super) static FIELDS: &[Field] = &[
         &form::FLAG,
         Optional,
         "Allows hapair to read the other files that the image in `from` refers to; see `vms[].other_files`.",
+    ),
+    text("vms[].disks[].pool", &form::POOL, Optional, "The pool of this disk, if it differs from `vms[].pool`."),
+    text(
+        "vms[].disks[].backup",
+        &form::FLAG,
+        Default("true"),
+        "`false` leaves this disk out of the VM's backups. The first disk is always backed up.",
     ),
     text(
         "vms[].disks[].number",

@@ -4,7 +4,8 @@ use super::read::Reader;
 use super::{form, release, value};
 use crate::answers::tree::Node;
 use crate::answers::{
-    Answers, FencingMethod, HypervisorKind, bonds, devices, disk_policy, edit, ids, nodes, provisioning, system,
+    Answers, FencingMethod, HypervisorKind, LinkEncryption, bonds, devices, disk_policy, edit, ids, nodes, pools,
+    provisioning, system,
 };
 use crate::features::witness::answers as witness;
 
@@ -51,6 +52,7 @@ impl Reader<'_> {
         let nodes = self.nodes(&file, storage.broken || storage.has("device"), device.as_ref());
         let system = self.system(&file, nodes.as_ref());
         let storage = self.storage(&storage);
+        let pools = self.pools(&file);
 
         let hypervisor = self.hypervisor(&file);
         let packages = self.packages(&file);
@@ -58,6 +60,15 @@ impl Reader<'_> {
         let fix = self.fixes(&file);
         let fencing = self.fencing(&file);
         let witness = self.witness(&file);
+        let encryption = self.encryption(&file, storage.as_ref().map(|it| it.layout));
+        let link_encryption = self.one_of(&file, "link_encryption", &form::LINK_ENCRYPTION);
+        if self.legacy && link_encryption == Some(LinkEncryption::Always) {
+            self.problem(
+                file.place("link_encryption"),
+                "link_encryption",
+                "hapair can't set up IPsec on ubuntu-7.10; delete this line",
+            );
+        }
         let timing = self.one_of(&file, "timing", &form::TIMING);
         let cib = self.cib(&file);
         let bonds = self.bonds(&file);
@@ -92,6 +103,9 @@ impl Reader<'_> {
             nodes: nodes?,
             system,
             storage: storage?,
+            pools: pools?,
+            encryption,
+            link_encryption: link_encryption?,
             hypervisor: hypervisor?,
             packages: packages?,
             fix,
@@ -107,7 +121,7 @@ impl Reader<'_> {
             ups,
             web,
         };
-        let of_vms = [provisioning::conflicts, devices::conflicts, disk_policy::conflicts];
+        let of_vms = [provisioning::conflicts, devices::conflicts, disk_policy::conflicts, pools::conflicts];
         for (path, message) in of_vms.into_iter().flat_map(|conflicts| conflicts(&answers)) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);
         }

@@ -69,6 +69,7 @@ forms! {
     HOST: "an IPv4 address or a host name", Pattern("^[A-Za-z0-9.-]+$"), net::host;
     DEVICE: "the path of a device", Pattern("^/dev/.+$"), value::device;
     VOLUME_GROUP: "a volume group", Pattern("^[A-Za-z0-9_+][A-Za-z0-9._+-]{0,99}$"), value::volume_group;
+    POOL: "the name of a pool", Pattern("^[a-z][a-z0-9]{0,15}$"), value::pool;
     SERIAL: "a disk's serial number", Any, value::serial;
     SYSTEM_SIZE: "a size", Pattern(SIZE), size::system;
     TIME_ZONE: "a time zone", Any, value::time_zone;
@@ -89,6 +90,7 @@ forms! {
     MIRROR: "`none` or a URL", Pattern("^([Nn][Oo][Nn][Ee]|https?://.+|file:/.+)$"), value::mirror;
     FIX: "a repair", OneOf(&["sources", "clock", "sleep", "watchdog"]), |text| FIX.choice(text);
     METHOD: "a fencing method", OneOf(&["ipmi", "sbd", "watchdog", "agent", "levels", "ssh", "manual"]), |text| METHOD.choice(text);
+    LINK_ENCRYPTION: "`auto`, `always` or `never`", OneOf(&["auto", "always", "never"]), |text| LINK_ENCRYPTION.choice(text);
     TIMING: "`fast` or `patient`", OneOf(&["fast", "patient"]), |text| TIMING.choice(text);
     ACCEPT: "`ssh` or `softdog`", OneOf(&["ssh", "softdog"]), |text| ACCEPT.choice(text);
     AGENT: "a fence agent", Pattern("^fence_[A-Za-z0-9_-]+$"), value::agent;

@@ -223,6 +223,20 @@ pub(crate) fn mount(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
+/// Parses the name of a pool. Without hyphens, a name is the same in LVM and in the kernel's device mapper.
+pub(crate) fn pool(text: &str) -> Result<String, String> {
+    let is_valid = text.len() <= 16
+        && text.starts_with(|c: char| c.is_ascii_lowercase())
+        && text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
+    if is_valid {
+        return Ok(text.to_owned());
+    }
+    Err(format!(
+        "{} is not the name of a pool; use up to 16 lower-case letters and digits, starting with a letter",
+        quote(text)
+    ))
+}
+
 pub(crate) fn mirror(text: &str) -> Result<Option<String>, String> {
     if text.eq_ignore_ascii_case("none") {
         return Ok(None);

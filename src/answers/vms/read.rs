@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 
 use super::{Disk, Firmware, Image, Interface, TextFile, Vm, VmSource};
-use crate::answers::Schedule;
 use crate::answers::load::read::{Located, Reader, Section};
 use crate::answers::load::{form, net, size, value};
 use crate::answers::tree::Value;
+use crate::answers::{MAIN_POOL, Schedule};
 
 /// The limit on disks per VM. More disks can't each be named with a letter.
 const MAX_DISKS: usize = 16;
@@ -98,7 +98,8 @@ impl Reader<'_> {
             Some(got) => Some(self.text_file(got)?),
             None => None,
         };
-        let disks = if section.has("disks") {
+        let pool = self.take(section, "pool", value::pool);
+        let mut disks = if section.has("disks") {
             self.exclude(
                 section,
                 "disks",
@@ -109,6 +110,9 @@ impl Reader<'_> {
         } else {
             self.disk(section, "disk").map(|disk| vec![disk])
         };
+        for disk in disks.iter_mut().flatten() {
+            disk.pool = disk.pool.take().or_else(|| pool.clone()).filter(|pool| pool != MAIN_POOL);
+        }
         let interfaces = if section.has("interfaces") {
             self.exclude(
                 section,
@@ -171,7 +175,13 @@ impl Reader<'_> {
                 self.problem(disk.at, disk.path_of("image"), message);
             }
             let number = self.take(disk, "number", value::disk_number);
-            disks.push(read.map(|read| Disk { number, ..read }));
+            let pool = self.take(disk, "pool", value::pool);
+            let skips_backup = self.take(disk, "backup", value::flag) == Some(false);
+            if n == 0 && skips_backup {
+                let message = "the guest boots from this disk, so a backup needs it; to back up no disk, set the VM's `backup` to `never`";
+                self.problem(disk.place("backup"), disk.path_of("backup"), message);
+            }
+            disks.push(read.map(|read| Disk { number, pool, skips_backup, ..read }));
         }
         disks.into_iter().collect()
     }

@@ -3,6 +3,7 @@
 use clap::Subcommand;
 
 use crate::answers::load::size;
+use crate::answers::{self, Image};
 use crate::command::vm::devices::DeviceEdit;
 
 /// The VM's name, the edit, and the confirmation.
@@ -18,6 +19,33 @@ pub enum Disk {
         /// Size of the disk, such as 20G
         #[arg(value_parser = size::disk)]
         size: u64,
+        /// The pool for the disk [default: the VM's `pool`, or main]
+        #[arg(long, value_name = "POOL")]
+        pool: Option<String>,
+        /// Leave the disk out of the VM's backups
+        #[arg(long)]
+        no_backup: bool,
+    },
+    /// Move a disk to another pool, while the VM runs
+    ///
+    /// The disk is copied on one node after the other, and has only one current copy meanwhile.
+    Move {
+        /// Name of the VM
+        name: String,
+        /// Number of the disk, as `vm show` lists it
+        number: u32,
+        /// Name of the new pool
+        pool: String,
+    },
+    /// Include a disk in the VM's backups, or leave it out
+    Change {
+        /// Name of the VM
+        name: String,
+        /// Number of the disk, as `vm show` lists it
+        number: u32,
+        /// Whether the disk is backed up
+        #[arg(long, value_name = "BOOL", action = clap::ArgAction::Set, required = true)]
+        backup: bool,
     },
     /// Detach a disk from a VM, and delete the disk
     Remove {
@@ -56,7 +84,17 @@ pub enum Nic {
 impl From<Disk> for Parsed {
     fn from(order: Disk) -> Self {
         match order {
-            Disk::Add { name, size } => (name, DeviceEdit::AddDisk(size), None),
+            Disk::Add { name, size, pool, no_backup } => (
+                name,
+                DeviceEdit::AddDisk(answers::Disk {
+                    pool,
+                    skips_backup: no_backup,
+                    ..answers::Disk::new(size, Image::Blank)
+                }),
+                None,
+            ),
+            Disk::Move { name, number, pool } => (name, DeviceEdit::MoveDisk(number, pool), None),
+            Disk::Change { name, number, backup } => (name, DeviceEdit::BackUpDisk(number, backup), None),
             Disk::Remove { name, number, confirm } => (name, DeviceEdit::RemoveDisk(number), confirm),
         }
     }

@@ -87,12 +87,13 @@ fn check_copies(answers: &Answers, status: &ClusterStatus, mirror: &Mirror, keep
     let (resource, loser) = (&mirror.resource, keep.peer());
     let (kept, lost) = (answers.names()[keep], answers.names()[loser]);
     let disk = mirror.on(keep).map_or(DiskState::NotUp, Replica::disk);
-    let pool = status.nodes[loser].as_ref().ok().and_then(|node| node.pool);
+    let is_used = |pool: &str| answers.vm(&mirror.promoter()).is_none_or(|vm| vm.uses_pool(pool));
+    let mut pools = status.nodes[loser].iter().flat_map(|node| &node.pools).filter(|(pool, _)| is_used(pool));
     let what = if !DiskState::COMPLETE.contains(&disk) {
         format!("{kept}'s copy of {resource} is {disk}, so it can't be kept")
     } else if mirror.on(loser).is_some_and(|replica| replica.volumes.iter().any(Volume::diskless)) {
         format!("{resource} has lost its disk on {lost}")
-    } else if pool.is_some_and(|pool| pool.data >= 100 || pool.read_only) {
+    } else if pools.any(|(_, pool)| pool.data >= 100 || pool.read_only) {
         format!("the pool on {lost} is full, so it has no room for {kept}'s data")
     } else {
         return Ok(());

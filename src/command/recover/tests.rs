@@ -137,7 +137,7 @@ fn keeping(keep: At, machines: [Machine; 2]) -> Result<Proposal, Failure> {
 fn only_a_vm_on_the_losing_copy_is_stopped_and_that_copy_is_saved_first() {
     let order = [
         "node2 stop_vm hapair-recover-stop-vm01 vm01",
-        "node1 snapshot hapair vm-vm01 vm01+split-brain-aaaaaaa0",
+        "node1 snapshot vm-vm01 vm01+split-brain-aaaaaaa0",
         "node1 discard vm-vm01",
         "node2 start_resources vm01",
         "node2 resync vm-vm01",

@@ -238,14 +238,18 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
         percent: round_to_u64(usage.cpu * 100.0),
         text: format!("{} busy", figures::percent(usage.cpu)),
     });
-    let pool = node.and_then(|node| node.pool).map(|room| {
-        let percent = room.data.max(room.metadata);
-        let text = match sample.pool {
+    let pools = node.iter().flat_map(|node| &node.pools).map(|(name, room)| {
+        let percent = room.fullest();
+        let text = match sample.pools.get(name) {
             _ if room.metadata > room.data && percent >= 50 => format!("{percent} % of its metadata"),
-            Some(pool) => figures::of_pool(pool),
+            Some(pool) => figures::of_pool(*pool),
             None => format!("{percent} % full"),
         };
-        Gauge { label: "Pool".to_owned(), percent, text }
+        Gauge {
+            label: if name == crate::answers::MAIN_POOL { "Pool".to_owned() } else { format!("Pool {name}") },
+            percent,
+            text,
+        }
     });
     let (loss, other) = (&status.losses[at], &status.losses[at.peer()]);
     let is_alone = loss.lost_already || other.lost_already;
@@ -256,7 +260,7 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
         state,
         standby: member.is_some_and(|node| node.standby),
         detail,
-        gauges: cpu.into_iter().chain(memory).chain(pool).collect(),
+        gauges: cpu.into_iter().chain(memory).chain(pools).collect(),
         loss: match status.view {
             None => Grade::Idle.with(format!("if {name} is lost: unknown, since the cluster does not answer")),
             Some(_) if is_alone => Grade::Bad.with(text::of_loss(loss, other)),

@@ -61,11 +61,13 @@ impl Gauges<'_> {
                 self.set(name, &[node, ("vm", vm), ("direction", direction)], round_to_u64(rate));
             }
         }
-        let Some(pool) = sample.pool else { return };
-        self.set("pool_used_bytes", &[node], pool.used);
-        self.set("pool_size_bytes", &[node], pool.size);
-        if let Some(days) = pool.full_in_days {
-            self.set("pool_full_in_seconds", &[node], days.saturating_mul(24 * 3600));
+        for (name, pool) in &sample.pools {
+            let labels = [node, ("pool", name)];
+            self.set("pool_used_bytes", &labels, pool.used);
+            self.set("pool_size_bytes", &labels, pool.size);
+            if let Some(days) = pool.full_in_days {
+                self.set("pool_full_in_seconds", &labels, days.saturating_mul(24 * 3600));
+            }
         }
     }
 
@@ -111,9 +113,11 @@ pub(super) fn render(shown: &StatusReport<'_>) -> String {
         for link in &reported.links {
             gauges.flag("link_up", &[node, ("link", &link.number)], link.is_up());
         }
-        for (part, percent) in reported.pool.iter().flat_map(|pool| [("data", pool.data), ("metadata", pool.metadata)])
-        {
-            gauges.set("pool_used_ratio", &[node, ("part", part)], format!("{}.{:02}", percent / 100, percent % 100));
+        for (name, pool) in &reported.pools {
+            for (part, percent) in [("data", pool.data), ("metadata", pool.metadata)] {
+                let ratio = format!("{}.{:02}", percent / 100, percent % 100);
+                gauges.set("pool_used_ratio", &[node, ("pool", name), ("part", part)], ratio);
+            }
         }
     }
     for mirror in &status.mirrors {

@@ -166,7 +166,17 @@ fn table(shown: &StatusReport<'_>) -> String {
         let whole =
             |node: &NodeStatus| node.replicas.values().filter(|replica| replica.all(Device::is_in_sync)).count();
         text += &row("mirrors", each(&|node| format!("{} of {} healthy", whole(node), shown.status.mirrors.len())));
-        text += &row("pool", each(&|node| node.pool.map_or("?".to_owned(), |room| format!("{} % full", room.data))));
+        let pools = answers.all_pools();
+        for name in pools.iter().map(|pool| &pool.name) {
+            let title = if pools.len() == 1 { "pool".to_owned() } else { format!("pool {name}") };
+            text += &row(
+                &title,
+                each(&|node| node.pools.get(name).map_or("?".to_owned(), |room| format!("{} % full", room.data))),
+            );
+        }
+    }
+    if shown.status.nodes.iter().flatten().any(|node| node.link_encryption().is_some()) {
+        text += &row("IPsec", each(&|node| node.link_encryption().unwrap_or("not set up").to_owned()));
     }
     text += &row("hypervisor", each(&|node| node.hypervisor.clone()));
     text += &row(

@@ -7,7 +7,7 @@ use super::definition::{self, Subject};
 use super::described::refuse_other_file;
 use super::{query, unknown};
 use crate::answers::load::value;
-use crate::answers::{HypervisorKind, Layout, Vm, written};
+use crate::answers::{HypervisorKind, Layout, MAIN_POOL, Vm, VmSource, written};
 use crate::command::alone;
 use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::exit::{self, WrongUsage};
@@ -48,13 +48,13 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     }
     let refusal = |refusal: Refusal| refused(None, refusal.what, &refusal.next);
     let (command, snapshot) = (format!("vm clone {name} {new}"), snapshot.as_deref());
-    let sizes = {
+    let (sizes, pools): (Vec<u64>, Vec<String>) = {
         let runner = Runner::begin(setup, &command, options)?;
         let session = runner.live(&alone::connect, RequiredNodes::Present("a clone needs each node of the cluster"))?;
-        query(&session, name)?.copy_disks(new, snapshot).map_err(refusal)?.0
+        query(&session, name)?.copy_disks(new, snapshot).map_err(refusal)?.0.into_iter().unzip()
     };
     let naming = Naming { name: new, bridge: bridge.as_deref(), is_same_computer: false };
-    let (mut text, beside) = copy::add(answers, setup.text()?, &description(setup, original)?, &sizes, &naming)?;
+    let (mut text, beside) = copy::add(answers, setup.text()?, &description(setup, original, pools)?, &sizes, &naming)?;
     if let Some(bridge) = bridge.as_ref().filter(|_| original.interfaces().is_empty()) {
         text = crate::command::answers_file::with_vm(&text, answers.vms.len(), &[("bridge", bridge.clone())])?;
     }
@@ -91,8 +91,15 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
 }
 
 /// Describes the original VM, without the settings that would make cloud-init treat the clone as the original.
-fn description(setup: &Setup, original: &Vm) -> Result<Description> {
-    let mut keys = written::vm_keys(&original.for_restore(), &setup.answers.nodes)?;
+/// `pools` has the pool of each source volume, which for a snapshot may differ from the pool that the disk is in now.
+fn description(setup: &Setup, original: &Vm, pools: Vec<String>) -> Result<Description> {
+    let mut vm = original.for_restore();
+    if let VmSource::Made { disks, .. } = &mut vm.source {
+        for (disk, pool) in disks.iter_mut().zip(pools) {
+            (disk.bytes, disk.pool) = (0, Some(pool).filter(|pool| pool != MAIN_POOL));
+        }
+    }
+    let mut keys = written::vm_keys(&vm, &setup.answers.nodes)?;
     keys.retain(|(key, _)| {
         !matches!(key.strip_prefix("cloud_init."), Some("address" | "gateway" | "dns" | "instance_id"))
     });

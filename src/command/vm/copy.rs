@@ -65,6 +65,7 @@ pub(crate) fn add(
         match key.rsplit('.').next().unwrap_or(key) {
             "name" | "mac" => {}
             "prefer" if !answers.names().contains(&value.as_str()) => {}
+            "pool" if answers.pool(value).is_err() => {}
             // A copy's health check would be answered by the original.
             "check" | "check_timeout" | "on_hang" if !is_same_computer => {}
             after if after.starts_with("after[") => needs.extend(answers.vm(value).map(|_| value.as_str())),
@@ -90,13 +91,15 @@ pub(crate) fn add(
     }
     // Keep the original instance id. With an id derived from the new UUID, cloud-init would set the restored system up
     // again.
-    let has = |start| description.values(start).next().is_some();
+    let has = |start: &str| description.values(start).next().is_some();
     if !is_same_computer && has("cloud_init.") && !has("cloud_init.instance_id") && !description.uuid.is_empty() {
         keys.push(("cloud_init.instance_id".to_owned(), description.uuid.clone()));
     }
     keys.extend(needs.iter().enumerate().map(|(index, vm)| (format!("after[{index}]"), (*vm).to_owned())));
     let mut text = with_vm(&edit::set(text, &format!("vms[{number}].name"), name)?, number, &keys)?;
-    for (place, mib) in disks_mib.iter().enumerate() {
+    // The keys have the size of each disk that a backup leaves out.
+    let places = (0..).filter(|place| !has(&format!("disks[{place}].size")));
+    for (place, mib) in places.zip(disks_mib) {
         text = with_disk(&text, number, place, mib << 20)?;
     }
     Ok((text, beside))

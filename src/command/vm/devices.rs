@@ -8,7 +8,7 @@ use serde_json::json;
 use super::definition::{self, Subject};
 use super::lists::Entry;
 use super::{query, unknown};
-use crate::answers::{Answers, HypervisorKind, Layout, PCI_PORTS, Vm, written};
+use crate::answers::{Answers, Disk, HypervisorKind, Layout, PCI_PORTS, Vm, written};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::print_message;
 use crate::exit::{self, WrongUsage};
@@ -31,8 +31,12 @@ pub(super) const REMOVED: &str = "if removing it was interrupted: hapair install
 /// A change to a VM's devices.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DeviceEdit {
-    /// Add an empty disk of this size in bytes.
-    AddDisk(u64),
+    /// Add this empty disk.
+    AddDisk(Disk),
+    /// Move the disk with this number, counted from 1, to this pool.
+    MoveDisk(u32, String),
+    /// Include the disk with this number, counted from 1, in the backups, or leave it out.
+    BackUpDisk(u32, bool),
     /// Delete the disk with this number, counted from 1.
     RemoveDisk(u32),
     /// Add a network interface on this bridge, with the given or a generated MAC address.
@@ -65,7 +69,13 @@ pub fn run(setup: &Setup, name: &str, edit: &DeviceEdit, options: &Options<'_>) 
     match edit {
         DeviceEdit::AddDisk(_) if is_unfinished => request.add_disk(setup),
         DeviceEdit::AddCard(..) if is_unfinished => request.add_last_interface(setup, request.live()?.as_ref()),
-        DeviceEdit::AddDisk(bytes) => request.add_disk(&setup.edited(&entry.with_disk(*bytes)?, None)?),
+        DeviceEdit::AddDisk(disk) => request.add_disk(&setup.edited(&entry.with_disk(disk)?, None)?),
+        DeviceEdit::MoveDisk(number, pool) => {
+            answers.pool(pool).map_err(WrongUsage)?;
+            let next = setup.edited(&entry.with_disk_key(request.place(*number)?, "pool", pool)?, None)?;
+            super::disk_move::run(setup, &next, name, *number, pool, options)
+        }
+        DeviceEdit::BackUpDisk(number, is_saved) => request.set_backup(entry, *number, *is_saved),
         DeviceEdit::RemoveDisk(number) => request.remove_disk(entry, *number),
         DeviceEdit::AddCard(bridge, mac) => request.add_interface(entry, bridge, mac.clone()),
         DeviceEdit::RemoveCard(which) => request.remove_interface(entry, which),
@@ -82,6 +92,8 @@ impl Request<'_> {
     fn command(&self) -> String {
         let words = match self.edit {
             DeviceEdit::AddDisk(_) => "disk add",
+            DeviceEdit::MoveDisk(..) => "disk move",
+            DeviceEdit::BackUpDisk(..) => "disk change",
             DeviceEdit::RemoveDisk(_) => "disk remove",
             DeviceEdit::AddCard(..) => "nic add",
             DeviceEdit::RemoveCard(_) => "nic remove",
@@ -111,6 +123,30 @@ impl Request<'_> {
 
     fn steps(&self, invocation: &Invocation) -> Result<Vec<PlannedStep>> {
         Ok(Operation::load(self.setup, &invocation.clone().with(json!({"vm": self.vm.name})))?.plan.steps)
+    }
+
+    /// The index in the VM's list of the disk with this number, counted from 1.
+    fn place(&self, number: u32) -> Result<usize, WrongUsage> {
+        let name = &self.vm.name;
+        let missing = || WrongUsage(format!("{name} has no disk {number}; `hapair vm show {name}` lists its disks"));
+        self.vm.numbered_disks().position(|(own, _)| own + 1 == number).ok_or_else(missing)
+    }
+
+    fn set_backup(&self, entry: Entry<'_>, number: u32, is_saved: bool) -> Result<u8> {
+        let (name, place) = (&self.vm.name, self.place(number)?);
+        if place == 0 {
+            let next = format!("to back up no disk: hapair vm change {name} --backup never");
+            return Err(WrongUsage(format!("{name} boots from disk 1, which is part of every backup; {next}")).into());
+        }
+        let next = self.setup.edited(&entry.with_disk_key(place, "backup", &is_saved.to_string())?, None)?;
+        let options = definition::resumed_by_install(&next, self.options);
+        let runner = Runner::begin(&next, &self.command(), &options)?;
+        let (session, plan) = definition::plan(&runner, name, Subject::Existing)?;
+        let summary = format!(
+            "From now on, the backups of {name} {} disk {number}.",
+            if is_saved { "include" } else { "leave out" }
+        );
+        runner.execute(&session, Operation { edit: Some(Edit::Before(&next)), ..Operation::new(plan, Some(summary)) })
     }
 
     fn add_disk(&self, next: &Setup) -> Result<u8> {
@@ -240,9 +276,7 @@ impl Request<'_> {
 
     fn remove_disk(&self, entry: Entry<'_>, number: u32) -> Result<u8> {
         let (Self { setup, vm, options, .. }, name) = (self, self.vm.name.as_str());
-        let missing =
-            || WrongUsage(format!("{name} has no disk {number}; `hapair vm show {name}` lists its disks; {REMOVED}"));
-        let place = vm.numbered_disks().position(|(own, _)| own + 1 == number).ok_or_else(missing)?;
+        let place = self.place(number).map_err(|WrongUsage(why)| WrongUsage(format!("{why}; {REMOVED}")))?;
         if place == 0 {
             let next = format!("to delete the whole VM: hapair vm remove {name} --delete-disk");
             return Err(refused(None, format!("{name} boots from disk 1"), &next).into());

@@ -13,7 +13,7 @@ use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd, Output, Pair};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::health::cluster_view;
-use crate::pair::lvm::{GROUP, Lvm, Volume};
+use crate::pair::lvm::{self, Lvm, Volume};
 use crate::run::failure::{Failure, unreachable};
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
@@ -115,7 +115,7 @@ pub fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failu
 pub fn reads(answers: Option<&Answers>) -> Reads {
     let mut reads = vec![("cluster", Cmd::read(CRM_MON)), ("frozen", Cmd::read_sh(FROZEN, [""; 0]))];
     if answers.is_none_or(|it| it.storage.layout == Layout::DrbdPerVm) {
-        reads.push(("volumes", Cmd::read(["lvs", "--noheadings", "-o", "lv_name", GROUP])));
+        reads.push(("volumes", Cmd::read(["lvs", "--noheadings", "-o", "lv_full_name"])));
     }
     if answers.is_none_or(|it| it.hypervisor.kind == HypervisorKind::Kvm) {
         reads.push(("addresses", Cmd::read_sh(include_str!("addresses.sh"), [""; 0])));
@@ -174,8 +174,11 @@ fn query_rest<'a>(answers: &'a Answers, pair: &Pair, ahead: &[Option<Outputs>; 2
 
 /// Builds a pool that contains only the names of its volumes. Their usage would cost one kernel query per volume.
 fn pool(names: &Output) -> Lvm {
-    let volume = |name: &str| Volume { name: name.to_owned(), ..Volume::default() };
-    Lvm { volumes: names.text().split_whitespace().map(volume).collect(), ..Lvm::default() }
+    let volume = |full_name: &str| {
+        let (group, name) = full_name.split_once('/')?;
+        Some(Volume { name: name.to_owned(), pool: lvm::pool_of(group)?.to_owned(), ..Volume::default() })
+    };
+    Lvm { volumes: names.text().split_whitespace().filter_map(volume).collect(), ..Lvm::default() }
 }
 
 #[cfg(test)]

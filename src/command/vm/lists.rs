@@ -4,7 +4,7 @@
 use anyhow::Result;
 
 use crate::answers::tree::Value;
-use crate::answers::{Answers, HypervisorKind, Image, edit, written};
+use crate::answers::{Answers, Disk, HypervisorKind, Image, edit, written};
 use crate::command::answers_file::with_vm;
 use crate::pair::vm_id::VmId;
 use crate::plan::variables::vm_macs;
@@ -38,7 +38,7 @@ impl Entry<'_> {
     }
 
     /// Returns the text with one more disk, which is numbered after the last disk.
-    pub(super) fn with_disk(mut self, bytes: u64) -> Result<String> {
+    pub(super) fn with_disk(mut self, new: &Disk) -> Result<String> {
         let disks = self.answers.vms[self.index].disks();
         if let ([first], false) = (disks, self.has("disks")) {
             // Convert the single-disk keys to a list. Their defaults differ from those in a list, so write the defaults
@@ -52,7 +52,19 @@ impl Entry<'_> {
                 value.map_or(Ok(()), |value| self.set(&format!("disks[0].{key}"), &value))?;
             }
         }
-        self.set(&format!("disks[{}].size", disks.len()), &written::size(bytes))?;
+        let key = |key: &str| format!("disks[{}].{key}", disks.len());
+        self.set(&key("size"), &written::size(new.bytes))?;
+        new.pool.as_ref().map_or(Ok(()), |pool| self.set(&key("pool"), pool))?;
+        if new.skips_backup {
+            self.set(&key("backup"), &false)?;
+        }
+        Ok(self.text)
+    }
+
+    /// Returns the text with a key of the disk at index `place` set to `value`.
+    pub(super) fn with_disk_key(mut self, place: usize, key: &str, value: &str) -> Result<String> {
+        let key = if self.has("disks") { format!("disks[{place}].{key}") } else { key.to_owned() };
+        self.set(&key, value)?;
         Ok(self.text)
     }
 
@@ -131,7 +143,7 @@ mod tests {
             "  - name: web\n    disks:\n      - size: 3G\n",
         ] {
             let text = format!("{PAIR}{vm}");
-            let after = read(&edited(&text, |entry| entry.with_disk(5 << 30)));
+            let after = read(&edited(&text, |entry| entry.with_disk(&Disk::new(5 << 30, Image::Blank))));
             let [first, second] = after.vms[0].disks() else { panic!("{vm}") };
             assert_eq!((first, second.bytes, &second.image), (&read(&text).vms[0].disks()[0], 5 << 30, &Image::Blank));
         }
@@ -145,7 +157,9 @@ mod tests {
         );
         let text = edited(&text, |entry| entry.without_disk(1));
         assert_eq!(numbers(&text), [0, 2, 3]);
-        let text = edited(&edited(&text, |entry| entry.without_disk(1)), |entry| entry.with_disk(1 << 30));
+        let text = edited(&edited(&text, |entry| entry.without_disk(1)), |entry| {
+            entry.with_disk(&Disk::new(1 << 30, Image::Blank))
+        });
         assert_eq!(numbers(&text), [0, 3, 4]);
     }
 

@@ -1,5 +1,5 @@
 //! Scheduled snapshots, run on a node. The first node takes and expires them as `hapair vm snapshot` would; the second
-//! node does so while the first is down. Each node makes room in its own pool.
+//! node does so while the first is down. Each node makes room in its own pools.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,7 +16,7 @@ use crate::command::{alone, print_message};
 use crate::exit;
 use crate::node::process::{self, Process};
 use crate::pair::lvm::snapshots::{self, LABEL, is_scheduled};
-use crate::pair::lvm::{self, GROUP, Lvm, MAX_DISK_PERCENT, usage};
+use crate::pair::lvm::{self, Lvm, MAX_DISK_PERCENT, usage};
 use crate::plan::vm::VmOperation;
 use crate::run::session::RequiredNodes;
 use crate::run::setup::Setup;
@@ -33,7 +33,7 @@ const TOO_FULL: u8 = 75;
 /// One run of the timer. `load` reads the pair's answers. Fails on a machine that is not a node.
 pub fn run(is_first_node: bool, load: impl FnOnce() -> Result<Setup>, options: &Options<'_>) -> Result<u8> {
     let mut due: BTreeMap<String, SnapshotSchedule> = serde_json::from_slice(&fs::read(SCHEDULES).context(SCHEDULES)?)?;
-    make_room();
+    lvm::active_pools().iter().for_each(|pool| make_room(pool));
     let now = jiff::Zoned::now().datetime();
     let note = |schedule: &SnapshotSchedule| format!("{} {}", label(schedule.every, now), schedule.keep);
     due.retain(|vm, schedule| fs::read_to_string(format!("{DONE}/{vm}")).ok() != Some(note(schedule)));
@@ -82,7 +82,8 @@ fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options:
     let session = Runner::begin(setup, "vm snapshot", &looking)?
         .live(&alone::connect, RequiredNodes::Present("it needs two equal copies"))?;
     let vm = query(&session, name)?;
-    let is_full = vm.disks.iter().flat_map(|disks| &disks.lvm).filter_map(Lvm::pool).any(|pool| pool.used >= TOO_FULL);
+    let mut pools = vm.disks.iter().flat_map(|disks| vm.present().flat_map(move |at| disks.pools(name, at)));
+    let is_full = pools.any(|pool| pool.used >= TOO_FULL);
     // Skip a stopped guest: its snapshots would push out those from before whatever problem it has.
     if vm.view.resources.iter().any(|it| it.id == name && it.is_target_stopped()) {
         return Ok(());
@@ -106,31 +107,30 @@ fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options:
     Ok(())
 }
 
-/// Removes this node's oldest scheduled snapshots until its pool has room again. Waits for neither a lock nor the peer,
-/// because a full pool stops all VMs.
-fn make_room() {
-    let is_full = || {
-        usage::parse(&Process::new(usage::read().argv).output())
-            .is_some_and(|it| it.data.max(it.metadata) >= MAX_DISK_PERCENT)
-    };
+/// Removes this node's oldest scheduled snapshots in a pool until that pool has room again. Waits for neither a lock nor the peer,
+/// because a full pool stops its VMs.
+fn make_room(pool: &str) {
+    let is_full = || usage::measure([pool]).values().any(|it| it.fullest() >= MAX_DISK_PERCENT);
     if !is_full() {
         return;
     }
-    let (pool, mut snapshots) = (Lvm::parse(&Process::new(lvm::query("").argv).output()), BTreeMap::<_, Vec<_>>::new());
-    for volume in &pool.volumes {
+    let (found, mut snapshots) = (Lvm::parse(&Process::new(lvm::query().argv).output()), BTreeMap::<_, Vec<_>>::new());
+    for volume in &found.volumes {
         if let Some((vm, label)) = snapshots::of_volume(&volume.name) {
-            snapshots.entry((label, vm)).or_default().push(format!("{GROUP}/{}", volume.name));
+            snapshots.entry((label, vm)).or_default().push(volume);
         }
     }
     // An unfinished rollback can only be completed from its snapshot.
     let is_rolled_back = |vm: &str| {
         fs::read_to_string(format!("/var/lib/hapair/rollback-{vm}")).is_ok_and(|it| it.ends_with(" begun\n"))
     };
-    snapshots.retain(|(label, vm), _| is_scheduled(label) && !is_rolled_back(vm));
+    snapshots.retain(|(label, vm), volumes| {
+        is_scheduled(label) && !is_rolled_back(vm) && volumes.iter().any(|volume| volume.pool == pool)
+    });
     for ((label, vm), volumes) in snapshots.into_iter().take_while(|_| is_full()) {
         print_message(&match volumes
             .iter()
-            .try_for_each(|volume| process::run(&["lvremove", "-q", "-y", volume]).map(drop))
+            .try_for_each(|volume| process::run(&["lvremove", "-q", "-y", &volume.full_name()]).map(drop))
         {
             Ok(()) => {
                 format!("the snapshot {label} of {vm} has given way: the pool is {MAX_DISK_PERCENT} % full or more")

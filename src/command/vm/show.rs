@@ -73,7 +73,13 @@ fn hardware(answers: &Answers, vm: &Vm, id: &VmId) -> Vec<Property> {
     // The size is 0 if the answers leave it to the image.
     let size = |bytes: &u64| if *bytes == 0 { "as large as its image".to_owned() } else { written::size(*bytes) };
     let numbers: Vec<u32> = vm.numbered_disks().map(|(number, _)| number + 1).collect();
-    let disks = numbered(numbers.iter().copied().zip(sizes.iter().map(size)).collect());
+    let pools: Vec<&str> = vm.numbered_disks().map(|(number, _)| vm.pool_of(number)).collect();
+    let backed_up: Vec<bool> = disks.iter().map(|disk| !disk.skips_backup).collect();
+    let describe = |disk: &crate::answers::Disk| {
+        let pool = disk.pool.as_ref().map(|pool| format!(" in the pool {pool}")).unwrap_or_default();
+        format!("{}{pool}{}", size(&disk.bytes), if disk.skips_backup { " (not backed up)" } else { "" })
+    };
+    let disks = numbered(numbers.iter().copied().zip(disks.iter().map(describe)).collect());
     let cards: Vec<_> = interfaces.iter().map(|card| &card.bridge).zip(vm_macs(answers, vm, id)).collect();
     let network = numbered((1..).zip(cards.iter().map(|(bridge, mac)| format!("{bridge} ({mac})"))).collect());
     let network = if network.is_empty() { "none".to_owned() } else { network };
@@ -87,6 +93,8 @@ fn hardware(answers: &Answers, vm: &Vm, id: &VmId) -> Vec<Property> {
         property("TPM", if own.tpm { "yes" } else { "" }, "tpm", own.tpm),
         property("disks", disks, "disk_bytes", &sizes),
         property("", "", "disk_numbers", numbers),
+        property("", "", "disk_pools", pools),
+        property("", "", "disks_backed_up", backed_up),
         property("disk bus", vm.devices.disk_bus.keyword(), "disk_bus", vm.devices.disk_bus),
         property("CDs", cds.join(", "), "cds", &cds),
         property("network", network, "interfaces", cards),

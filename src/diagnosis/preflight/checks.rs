@@ -224,7 +224,7 @@ pub static CHECKS: &[Check] = &[
     check(
         "link-shared",
         Warning,
-        "Whether the address for DRBD and OCFS2 is on the interface of the default route.",
+        "With `link_encryption: never`: whether the address for DRBD and OCFS2 is on the interface of the default route.",
         "Replication is not encrypted: anyone with access to that network can read and modify the data that the VMs write to their disks.",
     ),
     check(
@@ -374,6 +374,12 @@ pub static CHECKS: &[Check] = &[
         Warning,
         "Once NUT is installed: the battery runtime of each UPS, and whether each node powers on when the power returns.",
         "If the battery runs out before the shutdown is complete, the guests crash. A node that stays off after a power failure must be powered on by hand.",
+    ),
+    check(
+        "readable",
+        Warning,
+        "With `encryption`: what stays unencrypted on each node.",
+        "Whoever gets hold of such a disk can read the pair's passwords and keys, and with swap also parts of the guests' memory.",
     ),
     check(
         "lvm-filter",

@@ -4,7 +4,7 @@ use super::{Evidence, Finding};
 use crate::answers::{Layout, Start};
 use crate::node::At;
 use crate::pair::drbd;
-use crate::pair::lvm::GROUP;
+use crate::pair::lvm;
 
 /// Strings that no volume name may contain, because LVM uses them for its own volumes (lvm(8), VALID NAMES).
 const RESERVED: [&str; 16] = [
@@ -18,7 +18,7 @@ pub(super) fn layout(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for at in At::BOTH {
         let mut disks = e.facts[at].presence.drbd_disks.iter().map(|drbd| &drbd.disk);
         let (what, next) = match e.answers.storage.layout {
-            Layout::Ocfs2 if disks.any(|disk| disk.starts_with(&format!("/dev/{GROUP}/vm-"))) => {
+            Layout::Ocfs2 if disks.any(|disk| lvm::split(disk).is_some_and(|(_, name)| name.starts_with("vm-"))) => {
                 ("one mirror per VM (`layout: drbd-per-vm`)", "set `layout: drbd-per-vm` under `storage`")
             }
             Layout::DrbdPerVm if e.is_cluster_member(at) && disks.any(|disk| *disk == e.answers.nodes[at].device) => {

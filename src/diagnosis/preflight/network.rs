@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use super::{Evidence, Finding, wire};
+use crate::answers::LinkEncryption;
 use crate::node::At;
 
 /// Round trips longer than this are reported, in microseconds.
@@ -58,14 +59,21 @@ pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         }
         // With a bridge or a bond, the route and the address are both on that interface. A VLAN on the same cable
         // counts as a separate network.
-        if let Some(link) = facts.link(node.address).filter(|link| link.default_route && !e.answers.is_rehearsal()) {
+        let has_ipsec = e.platform().is_some_and(|platform| platform.init == "systemd");
+        let stays_clear =
+            !e.answers.is_rehearsal() && (!has_ipsec || e.answers.link_encryption == LinkEncryption::Never);
+        if let Some(link) = facts.link(node.address).filter(|link| link.default_route && stays_clear) {
             let what = format!(
                 "{} would send unencrypted data through {} ({}), the interface of the default route",
                 if e.uses_ocfs2() { "DRBD and OCFS2" } else { "DRBD" },
                 link.name,
                 node.address
             );
-            let next = "give both nodes addresses in a separate network, on a cable or a VLAN that nothing else uses";
+            let next = if has_ipsec {
+                "delete `link_encryption: never`, or give both nodes addresses on a cable that nothing else uses"
+            } else {
+                "give both nodes addresses in a separate network, on a cable that nothing else uses"
+            };
             found.push(Finding::warning("link-shared", Some(name), what, next));
         }
         let own = |address| facts.link(address).map(|link| &link.name);

@@ -207,7 +207,9 @@ fn plan_link_test(
     from: At,
 ) -> LinkTestPlan {
     let (own, peer) = (&answers.nodes[from], &answers.nodes[from.peer()]);
-    let free = |port: &Port| !used.iter().any(|used| used.has(*port));
+    // A node with an encrypted link exchanges no TCP with a new peer until the install has set up the tunnel there.
+    let is_tcp_blocked = facts[0].has_link_encryption != facts[1].has_link_encryption;
+    let free = |port: &Port| !(port.tcp && is_tcp_blocked || used.iter().any(|used| used.has(*port)));
     let all = ports(answers, messaging);
     let mut trial = LinkTestPlan { listen: Vec::new(), talk: Vec::new() };
     let mut links = vec![(own.address, peer.address)];
@@ -236,7 +238,7 @@ fn plan_link_test(
         }
     }
     let moves = migration::free(answers, used);
-    if let Some(first) = moves.first() {
+    if let Some(first) = moves.first().filter(|_| !is_tcp_blocked) {
         let (here, there) = (own.address, peer.address);
         trial.listen.extend(moves.iter().map(|port| format!("tcp:{there}:{port}")));
         let list: Vec<String> = moves.iter().map(u16::to_string).collect();

@@ -99,8 +99,9 @@ fn check_node(seen: CheckContext<'_>, name: &str, node: &NodeStatus, found: &mut
         };
         found.push(steps.into_iter().filter(|(_, needed)| *needed).fold(problem, with));
     }
+    found.extend(super::link::problem(name, node));
     if answers.storage.layout != Layout::Ocfs2 {
-        found.extend(node.pool.and_then(|room| pool::problem(name, room)));
+        found.extend(node.pools.iter().filter_map(|(pool, room)| pool::problem(name, pool, *room)));
         return;
     }
     match &node.mount {

@@ -118,7 +118,7 @@ fn common_obstacles(seen: CheckContext<'_>, lost: At) -> Vec<String> {
             found.push(format!("{} is not writable on {left}", answers.storage.mount));
         }
     }
-    found.extend(placement::node_fault(seen, lost.peer()));
+    found.extend(placement::node_fault(seen, lost.peer(), None));
     found.extend(placement::full_disk_obstacle(seen, lost.peer()));
     if let Some((needed, free)) = memory_short(seen, lost) {
         found.push(format!("{left} has {free} MiB of free memory, but the VMs of {gone} need {needed} MiB"));

@@ -7,7 +7,7 @@ use crate::features::copies::status as copies;
 use crate::node::At;
 use crate::pair::drbd::mirror::{Mirror, Replica, Volume};
 use crate::pair::drbd::{Connection, Device, DiskState};
-use crate::pair::lvm::GROUP;
+use crate::pair::lvm;
 
 const NEW_DISK: &str = "none: it sets up a new, empty disk and copies the peer's data to it";
 
@@ -80,7 +80,10 @@ impl Side<'_> {
         Some(if self.replica.volumes.is_empty() || self.replica.volumes.iter().any(blank) {
             problem.hapair(&self.new_disk(), NEW_DISK)
         } else if !mirror.shared {
-            problem.safe(name, format!("modprobe drbd && vgchange -a y {GROUP} && drbdadm adjust {resource}"))
+            problem.safe(
+                name,
+                format!("modprobe drbd && vgchange -a y {} && drbdadm adjust {resource}", lvm::group(self.pool())),
+            )
         } else if self.seen.answers.storage.start == Start::Cluster {
             problem.safe("either node", format!("crm_resource --refresh -r drbd-{resource} -N {name}"))
         } else {
@@ -116,7 +119,18 @@ impl Side<'_> {
     /// likely cause.
     fn new_disk(&self) -> String {
         let has_source = self.mirror.on(self.at.peer()).is_some_and(|copy| copy.disk() == DiskState::UpToDate);
-        if has_source { format!("node replace-disk {}", self.name) } else { "install".to_owned() }
+        if has_source {
+            format!("node replace-disk {}{}", self.name, lvm::option(self.pool()))
+        } else {
+            "install".to_owned()
+        }
+    }
+
+    /// The pool of the first volume that lacks its disk here.
+    fn pool(&self) -> &str {
+        let lost = self.replica.volumes.iter().find(|volume| volume.device.is_none() || volume.diskless());
+        let vm = self.seen.answers.vm(&self.mirror.promoter());
+        vm.map_or(crate::answers::MAIN_POOL, |vm| vm.pool_of(lost.map_or(0, |volume| volume.number)))
     }
 
     fn diskless(&self) -> Option<Problem> {
@@ -126,7 +140,9 @@ impl Side<'_> {
         let served =
             self.replica.all(|device| device.disk == DiskState::UpToDate || device.peer_disk == DiskState::UpToDate);
         let effect = if served { "uses the peer's" } else { "reaches no good copy" };
-        let device = &self.seen.answers.nodes[self.at].device;
+        let answers = self.seen.answers;
+        let pool = answers.pool(self.pool());
+        let device = pool.as_ref().map_or(&answers.nodes[self.at].device, |pool| &pool.devices[self.at]);
         let smart =
             format!("for disk in $(lsblk -nrso PATH,TYPE {device} | sed -n 's/ disk$//p'); do smartctl -a $disk; done");
         let replicas = self.seen.mirrors.iter().filter_map(|mirror| mirror.on(self.at));
@@ -145,7 +161,7 @@ impl Side<'_> {
         };
         if lost.iter().any(|volume| volume.inactive) {
             // A thin pool that has seen I/O errors stays failed until it is activated anew.
-            attach = format!("vgchange -a n {GROUP}; hapair-mirrors");
+            attach = format!("vgchange -a n {}; hapair-mirrors", lvm::group(self.pool()));
         } else if all > 1 {
             attach = "hapair-mirrors".to_owned();
         }

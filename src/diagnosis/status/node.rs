@@ -18,7 +18,7 @@ use crate::pair::cluster::{ClusterView, is_true};
 use crate::pair::drbd;
 use crate::pair::fencing;
 use crate::pair::health::{self, Mount};
-use crate::pair::lvm::usage::{self, PoolUsage};
+use crate::pair::lvm::usage::{self, Usages};
 use crate::pair::metrics::{INTERVAL, Sample};
 use crate::plan::secrets;
 
@@ -49,8 +49,8 @@ pub struct NodeStatus {
     pub drbd: drbd::View,
     /// With the `drbd-per-vm` layout: the VMs' DRBD devices, with their names for `drbdadm`.
     pub vm_devices: Vec<(String, drbd::Device)>,
-    /// With the `drbd-per-vm` layout: how full the thin pool of the VMs' disks is.
-    pub pool: Option<PoolUsage>,
+    /// With the `drbd-per-vm` layout: how full each working pool is.
+    pub pools: Usages,
     /// How the shared file system is mounted, if it is.
     pub mount: Option<Mount>,
     /// The cluster as this node sees it, or the error from querying the cluster.
@@ -182,7 +182,7 @@ impl NodeStatus {
             forecast: outputs.get("forecast").map(Forecast::parse),
             guests: outputs.get("guests").map(|output| guest::parse(answers.hypervisor.kind, output)),
             notes: notes.map(|(name, text)| (name.to_owned(), text.to_owned())).collect(),
-            pool: outputs.get("pool").and_then(usage::parse),
+            pools: outputs.get("pool").map(usage::parse).unwrap_or_default(),
             drbd: drbd::view(&outputs["drbd"], &answers.storage.resource, 0),
             mount: Mount::find(&outputs["mounts"].text(), &answers.storage.mount),
             cluster: health::cluster_view(&outputs["cluster"]).map(|view| with_real_standby(view, &cib)),
@@ -220,7 +220,10 @@ pub fn reads(answers: &Answers) -> Reads {
         ("handler", handler::read()),
         ("printed-keys", secrets::public_keys_query()),
     ];
-    reads.extend((answers.storage.layout == Layout::DrbdPerVm).then(|| ("pool", usage::read())));
+    reads.extend(
+        (answers.storage.layout == Layout::DrbdPerVm)
+            .then(|| ("pool", usage::read(answers.all_pools().iter().map(|pool| &pool.name)))),
+    );
     reads.extend(features::ALL.iter().flat_map(|feature| (feature.quick_status_reads)(answers)));
     reads
 }

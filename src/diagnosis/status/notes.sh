@@ -16,8 +16,9 @@ if [ -s $updates ]; then
 	echo "security-updates $(dpkg-query -W -f '${Package}=${Version}\n' | grep -Fxf $updates | cut -d = -f 1 | tr '\n' ' ')"
 	! grep -qx stale $updates || echo "security-updates-stale yes"
 fi
-# The pool and its volumes. Without a flush, because that would wait for a pool that is full.
-[ ! -d /dev/hapair ] || dmsetup status --noflush 2>/dev/null | sed -n 's/^hapair-/device-&/p'
+# The pools and their volumes. Without a flush, because that would wait for a pool that is full.
+for pool in /dev/hapair*/; do :; done
+[ ! -d "$pool" ] || dmsetup status --noflush 2>/dev/null | sed -n 's/^hapair[-_]/device-&/p'
 # The last revision of the configuration.
 for file in /etc/hapair/config/[0-9]*.json; do :; done
 [ ! -e "$file" ] || echo "revision ${file##*/}"
@@ -39,6 +40,7 @@ if [ -e /etc/hapair/web/started ]; then
 	openssl x509 -noout -enddate -dateopt iso_8601 -in /etc/hapair/web/certificate.pem | sed 's/.*=/certificate-expires /'
 	for unit in broker web nginx; do systemctl -q is-active hapair-$unit || echo "web-down hapair-$unit"; done
 fi
+[ ! -x /usr/local/sbin/hapair-link ] || { printf 'link-encryption ' && /usr/local/sbin/hapair-link state; }
 [ ! -x /usr/local/sbin/hapair-prove-move ] || { printf 'move-proof ' && /usr/local/sbin/hapair-prove-move state; }
 date '+now %s%noffset %z'
 # Since when each VM is to be backed up, and since when these repositories are used.

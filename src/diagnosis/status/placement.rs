@@ -47,8 +47,8 @@ impl<'a> Veto<'a> {
     }
 }
 
-/// A fault that keeps every VM from working on a node, although the node is in the cluster.
-pub(super) fn node_fault(seen: CheckContext<'_>, at: At) -> Option<String> {
+/// A fault that keeps `vm`, or without one any VM, from working on a node, although the node is in the cluster.
+pub(super) fn node_fault(seen: CheckContext<'_>, at: At, vm: Option<&str>) -> Option<String> {
     let (name, node) = (seen.names[at], seen.node(at)?);
     if node.hypervisor_error().is_some() {
         return Some(format!("the hypervisor on {name} does not answer"));
@@ -56,7 +56,10 @@ pub(super) fn node_fault(seen: CheckContext<'_>, at: At) -> Option<String> {
     if seen.lacks_kvm(node) {
         return Some(format!("KVM is not loaded on {name}"));
     }
-    node.pool.filter(|pool| pool.data >= 100).map(|_| format!("the pool on {name} is full"))
+    let is_used =
+        |pool: &str| seen.answers.vms.iter().any(|own| vm.is_none_or(|vm| own.name == vm) && own.uses_pool(pool));
+    let (pool, _) = node.pools.iter().find(|(pool, usage)| usage.data >= 100 && is_used(pool))?;
+    Some(format!("{} on {name} is full", crate::pair::lvm::describe(pool)))
 }
 
 /// A full disk that keeps any VM from starting on a node or migrating to it. VMs that run there can still migrate away.
@@ -100,13 +103,15 @@ pub(super) fn migration_obstacle(seen: CheckContext<'_>, vm: &VmStatus) -> Optio
         let state = if mirror.connected() { "is not usable on both nodes" } else { "is not connected" };
         return Some(format!("its mirror {} {state}", mirror.resource));
     }
-    At::BOTH.into_iter().find_map(|at| node_fault(seen, at)).or_else(|| full_disk_obstacle(seen, target)).or_else(
-        || {
+    At::BOTH
+        .into_iter()
+        .find_map(|at| node_fault(seen, at, Some(&vm.name)))
+        .or_else(|| full_disk_obstacle(seen, target))
+        .or_else(|| {
             let free = seen.node(target)?.memory?.free_mib;
             let short = seen.answers.hypervisor.kind != HypervisorKind::StandIn && vm.memory_mib? > free;
             short.then(|| format!("{name} has only {free} MiB of free memory"))
-        },
-    )
+        })
 }
 
 /// The obstacles that keep this particular VM, as opposed to all VMs, from starting on the survivor.

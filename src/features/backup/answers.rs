@@ -169,7 +169,11 @@ impl Vm {
             *uefi_variables = None;
             for disk in disks {
                 // The demo guest's kernel is not on its disk.
-                (disk.bytes, disk.image) = (0, if disk.image == Image::Demo { Image::Demo } else { Image::Blank });
+                disk.image = if disk.image == Image::Demo { Image::Demo } else { Image::Blank };
+                // A backup has the size of each disk that it contains.
+                if !disk.skips_backup {
+                    disk.bytes = 0;
+                }
             }
         }
         vm

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 
 use super::protocol::{RepositoryChoice, TPM_FILE};
 use crate::answers::load::value;
-use crate::answers::{Answers, Layout};
+use crate::answers::{Answers, Layout, MAIN_POOL};
 use crate::command::vm::copy::Description;
 use crate::plan::variables::UEFI_VOLUME;
 
@@ -21,7 +21,7 @@ const MAX_STATE_BYTES: u64 = 32 << 20;
 const LAST_DISK: u32 = 15;
 
 /// The keys that a backup writes, with `[]` for an index. Others, such as `from` and `iso`, would name files of the pair.
-const KEYS: [&str; 36] = [
+const KEYS: [&str; 40] = [
     "name",
     "memory",
     "vcpus",
@@ -30,6 +30,10 @@ const KEYS: [&str; 36] = [
     "image",
     "disks[].image",
     "disks[].number",
+    "disks[].size",
+    "disks[].pool",
+    "disks[].backup",
+    "pool",
     "disk_bus",
     "nic_model",
     "interfaces[].pci_bus",
@@ -61,6 +65,14 @@ const KEYS: [&str; 36] = [
 ];
 
 impl Description {
+    /// The pool of the volume with this number, if this pair has that pool, or else the main pool.
+    pub(super) fn pool(&self, answers: &Answers, number: u32) -> String {
+        let place = self.paths.keys().position(|own| *own == number).unwrap_or(0);
+        let keys = [format!("disks[{place}].pool"), "pool".to_owned()];
+        let named = self.keys.iter().find(|(key, pool)| keys.contains(key) && answers.pool(pool).is_ok());
+        named.map_or(MAIN_POOL, |(_, pool)| pool).to_owned()
+    }
+
     fn check(&self) -> Result<()> {
         let is_uuid = self.uuid.split('-').map(str::len).eq([8, 4, 4, 4, 12])
             && self.uuid.chars().all(|c| c == '-' || c.is_ascii_hexdigit());

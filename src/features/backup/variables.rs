@@ -7,7 +7,7 @@ use super::protocol::{TPM_FILE, tpm_file};
 use crate::answers::{Answers, Backup, Destination, HypervisorKind, Layout, Repository, Vm, written};
 use crate::command::vm::copy::Description;
 use crate::pair::guest::{Guest, Language};
-use crate::pair::lvm::GROUP;
+use crate::pair::lvm;
 use crate::pair::vm_id::VmId;
 
 /// Null without `backup` in the answers.
@@ -100,11 +100,15 @@ pub(crate) fn of_vm(answers: &Answers, vm: &Vm, id: &VmId, variables: &Value) ->
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let (mirrored, kvm) = (answers.storage.layout == Layout::DrbdPerVm, answers.hypervisor.kind == HypervisorKind::Kvm);
     let paths = restore_targets(answers, vm, variables);
+    let is_saved = |number: u32| !vm.numbered_disks().any(|(own, disk)| own == number && disk.skips_backup);
     let volumes: Vec<String> = if mirrored {
-        let line = |it: &Value| format!("{} /dev/{GROUP}/{} {}", it["number"], text(&it["backing"]), it["minor"]);
-        variables["volumes"].as_array().into_iter().flatten().map(line).collect()
+        let line = |(it, (number, _)): (&Value, &(u32, String))| {
+            let path = lvm::path(vm.pool_of(*number), &text(&it["backing"]));
+            is_saved(*number).then(|| format!("{number} {path} {}", it["minor"]))
+        };
+        variables["volumes"].as_array().into_iter().flatten().zip(&paths).filter_map(line).collect()
     } else {
-        paths.iter().map(|(number, path)| format!("{number} {path}")).collect()
+        paths.iter().filter(|(number, _)| is_saved(*number)).map(|(number, path)| format!("{number} {path}")).collect()
     };
     let description = Description {
         // Serializing the answers is not known to fail. If it did, a restore would report the missing keys.

@@ -43,6 +43,9 @@ pub struct Request {
     /// bridges]
     #[arg(long, value_delimiter = ',')]
     bridge: Vec<String>,
+    /// The pool for the VM's disks [default: main]
+    #[arg(long, value_name = "POOL")]
+    pool: Option<String>,
     /// How long the test may take to boot, and the original to shut down
     #[arg(long, value_name = "SECONDS", default_value_t = 600)]
     timeout: u64,
@@ -123,11 +126,12 @@ fn current(pair: &Pair, request: &Request, name: &str, record: Option<&Record>) 
     // Release 0.3.0 named an ESXi guest after its .vmx file.
     let copied = copied.filter(|it| it.id.ends_with(&format!("/{name}.vmx")));
     let guest = guests::find_one(pair, &host, name, copied)?;
-    let mut import = Import { host, guest, bridges: request.bridge.clone() };
+    let mut import = Import { host, guest, bridges: request.bridge.clone(), pool: request.pool.clone() };
     let Some(Record { import: earlier, is_complete, .. }) = record else { return Ok(import) };
     if import.bridges.is_empty() {
         import.bridges.clone_from(&earlier.bridges);
     }
+    import.pool = import.pool.or_else(|| earlier.pool.clone());
     let disks = |it: &Import| it.guest.disks.iter().map(|disk| (disk.volume.clone(), disk.bytes)).collect::<Vec<_>>();
     let what = if (&import.host, &import.guest.id) != (&earlier.host, &earlier.guest.id) {
         format!(

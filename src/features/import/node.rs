@@ -14,15 +14,16 @@ mod zeros;
 use std::fs;
 use std::sync::atomic::Ordering;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 
 use self::qemu::Qemu;
 use self::replica::Replica;
 use self::source::Source;
 use super::protocol::{Candidate, Goal, JobInput};
 use crate::features::backup::node::job::Job;
-use crate::features::backup::node::{boot, host, restore, thin};
+use crate::features::backup::node::{boot, host, restore};
 use crate::pair::guest::isolated;
+use crate::pair::lvm;
 use crate::plan::variables::{UEFI_VOLUME, backing};
 
 /// Runs the job. Returns the number of bytes read, followed by a remark.
@@ -87,14 +88,21 @@ fn remove_trackers(source: &Source, guest: &Candidate) -> Result<()> {
     source.ask(&["rm", "-f"].into_iter().chain(paths.iter().map(String::as_str)).collect::<Vec<_>>()).map(drop)
 }
 
+/// The path of a disk's snapshot for the test boot, which is in the pool of that disk.
+fn test_disk(vm: &str, number: u32) -> Result<String> {
+    let pool =
+        lvm::locate(&backing(vm, number)).with_context(|| format!("disk {} of {vm} is not active", number + 1))?;
+    Ok(isolated::disk(vm, number, &pool))
+}
+
 /// Test-boots snapshots of the copy, so that the copy stays identical to the source.
 fn test(job: &Job<'_>, order: &JobInput, definition: &str) -> Result<String> {
     fs::write(job.file("input"), definition)?;
     for (number, device) in &order.targets {
-        let copy = isolated::volume(job.vm, *number, *number < UEFI_VOLUME);
-        if let Some(name) = thin::name_of(&copy) {
+        let copy = if *number < UEFI_VOLUME { test_disk(job.vm, *number)? } else { isolated::state(job.vm, *number) };
+        if let Some((pool, name)) = lvm::split(&copy) {
             job.record_temporary(std::slice::from_ref(&copy))?;
-            let origin = thin::path(&backing(job.vm, *number));
+            let origin = lvm::path(pool, &backing(job.vm, *number));
             host::run(&["lvcreate", "-q", "--snapshot", "--ignoreactivationskip", "--name", name, &origin])?;
         } else {
             boot::create(job, &copy, 0)?;
@@ -103,5 +111,5 @@ fn test(job: &Job<'_>, order: &JobInput, definition: &str) -> Result<String> {
         }
     }
     restore::demote(job)?;
-    boot::start(job, &isolated::volume(job.vm, 0, true), order.timeout, false).map(|boot| boot.to_string())
+    boot::start(job, &test_disk(job.vm, 0)?, order.timeout, false).map(|boot| boot.to_string())
 }

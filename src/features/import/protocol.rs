@@ -21,6 +21,9 @@ pub struct Import {
     pub guest: Candidate,
     /// The bridges that the user chose for the guest's network interfaces.
     pub bridges: Vec<String>,
+    /// The pool that the user chose for the guest's disks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pool: Option<String>,
 }
 
 /// What a job does after bringing the copy up to date.

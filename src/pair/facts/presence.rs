@@ -41,6 +41,8 @@ pub struct Presence {
     pub runs: Vec<String>,
     /// The minor number of each DRBD resource whose configuration contains it.
     pub drbd_minors: Vec<(String, u32)>,
+    /// The pool that DRBD's configuration names for each volume of a VM.
+    pub volume_pools: std::collections::BTreeMap<String, String>,
     /// DRBD's backing devices in use.
     pub drbd_disks: Vec<DrbdDisk>,
     /// Minors of the DRBD devices that lack their connection or an up-to-date copy. DRBD 9 reports none.
@@ -154,6 +156,10 @@ fn parse_config_line(file: &str, line: &str, section: &mut String, found: &mut P
         }
         ("/proc/mounts", _) => found.ocfs2_mounts.push(value.to_owned()),
         (_, "resource") => value.trim_matches(['"', '{']).clone_into(section),
+        (_, "disk") => {
+            let volume = crate::pair::lvm::split(value.trim_matches(['"', ';']));
+            found.volume_pools.extend(volume.map(|(pool, name)| (name.to_owned(), pool.to_owned())));
+        }
         (_, "device") => {
             let minor = words.iter().skip_while(|word| **word != "minor").nth(1);
             let minor = minor.and_then(|minor| minor.trim_end_matches(';').parse().ok());

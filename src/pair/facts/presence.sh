@@ -22,7 +22,7 @@ unset IFS
 set +f
 
 # What is configured, and where OCFS2 is mounted, as "FILE:LINE". The shell itself would read these files byte by byte.
-grep -EHs '^[[:space:]]*(resource|device|cluster_name:|name|ring[01]_addr:|bindnetaddr:|node|cluster:|heartbeat:)|^[^ ]+ [^ ]+ ocfs2 ' \
+grep -EHs '^[[:space:]]*(resource|device|disk "?/dev/hapair|cluster_name:|name|ring[01]_addr:|bindnetaddr:|node|cluster:|heartbeat:)|^[^ ]+ [^ ]+ ocfs2 ' \
 	/etc/drbd.conf /etc/drbd.d/*.res /etc/corosync/corosync.conf /etc/ha.d/ha.cf /etc/ocfs2/cluster.conf /proc/mounts
 
 # The number of resources in the CIB.

@@ -9,20 +9,21 @@ use roxmltree::{Document, Node};
 use super::domain::{attribute, child, content, devices, has_uefi, memory};
 use super::xl::Assignments;
 use super::{Language, PYGRUB, is_under};
-use crate::pair::lvm::GROUP;
+use crate::pair::lvm;
 
 /// The name of a VM's copy. Can't collide with a VM name, because VM names start with a letter.
 pub fn name(vm: &str) -> String {
     format!("_verify-{vm}")
 }
 
-/// Path of one volume of a mirrored VM's copy: a disk, or the UEFI or TPM state.
-pub fn volume(vm: &str, number: u32, is_disk: bool) -> String {
-    if is_disk {
-        format!("/dev/{GROUP}/verify.{vm}.{number}")
-    } else {
-        format!("/var/lib/hapair-media/{}.{number}", name(vm))
-    }
+/// The path of a disk of a mirrored VM's copy, in this pool.
+pub fn disk(vm: &str, number: u32, pool: &str) -> String {
+    lvm::path(pool, &format!("verify.{vm}.{number}"))
+}
+
+/// The path of the UEFI or TPM state of a VM's copy.
+pub fn state(vm: &str, number: u32) -> String {
+    format!("/var/lib/hapair-media/{}.{number}", name(vm))
 }
 
 /// The file that receives the output of a copy's serial console.

@@ -12,8 +12,13 @@ use base64::Engine as _;
 use super::{round_to_u64, to_f64};
 use crate::node::Cmd;
 
-/// The folder with the history files on each node. A file is named `node`, `pool` or `vm-NAME`.
+/// The folder with the history files on each node. A file is named `node`, `vm-NAME`, or as [`pool_file`] says.
 pub const FOLDER: &str = "/var/lib/hapair/metrics";
+
+/// The name of a pool's history file.
+pub fn pool_file(pool: &str) -> String {
+    if pool == crate::answers::MAIN_POOL { "pool".to_owned() } else { format!("pool-{pool}") }
+}
 
 const SLOT_BYTES: usize = 32;
 const DAY: i64 = 24 * 3600;

@@ -12,14 +12,14 @@ use crate::node::{At, Cmd};
 use crate::pair::device::bytes;
 use crate::pair::drbd::AS_PRIMARY;
 use crate::pair::image::{self, File};
-use crate::pair::lvm::{self, GROUP, Lvm};
+use crate::pair::lvm::{self, Lvm};
 
 /// A Perl program; arguments: `FROM TO BYTES`.
 pub const COPY: &str = include_str!("disk_copy/copy.pl");
 
 /// `$1` DRBD resource, `$2` minor of the volume, `$3` source, `$4` [`COPY`], `$5` bytes.
 const FILL: &str = r#"as_primary "$1" perl -e "$4" "$3" "/dev/drbd$2" "$5""#;
-const FILLED: &str = r#"LVM_SUPPRESS_FD_WARNINGS=1 lvchange -q --deltag "$2" "$1""#;
+const FILLED: &str = r#"LVM_SUPPRESS_FD_WARNINGS=1 lvchange -q --deltag "$2" /dev/hapair*/"$1""#;
 
 /// A disk that starts as a copy of an image.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -65,7 +65,7 @@ impl Act for DiskCopy {
     }
 
     fn reads(&self, at: At) -> Vec<Cmd> {
-        let mut reads = vec![lvm::query("")];
+        let mut reads = vec![lvm::query()];
         reads.extend((at == At::First).then(|| Cmd::read_sh(image::READ, [self.source.as_str()])));
         reads
     }
@@ -107,7 +107,7 @@ impl Act for DiskCopy {
             &format!("{AS_PRIMARY}{FILL}"),
             [self.resource.as_str(), &self.minor.to_string(), &self.source, COPY, &bytes],
         );
-        let filled = Cmd::write_sh(FILLED, [format!("{GROUP}/{}", self.backing), lvm::EMPTY.to_owned()]);
+        let filled = Cmd::write_sh(FILLED, [self.backing.as_str(), lvm::EMPTY]);
         // Copying a large image through DRBD takes a while.
         let mut orders = vec![WriteCommand::new(At::First, fill.timeout(Duration::from_secs(24 * 3600)))];
         orders.extend(WriteCommand::both(&filled));

@@ -17,6 +17,8 @@ pub enum Loop {
     /// Each disk of each virtual machine, as `volume`, with its VM as `vm`. `image` in `when` refers to the disk's
     /// image.
     Volumes,
+    /// Each pool, the main pool included, as `pool`.
+    Pools,
     /// Each bond of the answers, as `bond`.
     Bonds,
     /// Each bridge of the answers, as `network`.

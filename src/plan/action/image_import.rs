@@ -212,7 +212,7 @@ impl Act for ImageImport {
         if self.resource.is_empty() {
             reads.extend([mounted(&self.mount), Cmd::read_sh(TARGET, [self.target.as_str()])]);
         } else {
-            reads.extend([lvm::query(""), Cmd::read(["true"])]);
+            reads.extend([lvm::query(), Cmd::read(["true"])]);
         }
         if at == self.at() && !self.local.is_empty() {
             reads.push(upload::read(&self.source));

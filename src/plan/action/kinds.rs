@@ -3,6 +3,7 @@
 #[allow(clippy::wildcard_imports, reason = "every module is named below")]
 use super::*;
 use crate::features::backup::action as backup_job;
+use crate::features::encryption::action as encryption;
 use crate::features::witness::action as witness;
 
 /// Names each kind once: as a key of a step's YAML, as a type in a module of this folder, and with its scope.
@@ -119,6 +120,10 @@ kinds! {
     "fencing-identity" => fencing_identity::FencingIdentity on Pair;
     /// A watchdog that has reset its node.
     "watchdog-reset" => watchdog_reset::WatchdogReset on Node;
+    /// A Tang server on the witness.
+    "tang-server" => encryption::TangServer on Pair;
+    /// The key of the encrypted disks, sealed on both nodes.
+    "disk-key" => encryption::DiskKey on Pair;
     /// The service on the witness.
     "witness-server" => witness::WitnessServer on Pair;
     /// The nodes' certificate for the witness.

@@ -4,6 +4,7 @@ use anyhow::{Result, anyhow};
 use serde::{Deserialize, Serialize};
 
 use super::given::{flag, in_words, number};
+use crate::answers::MAIN_POOL;
 use crate::answers::MAPPED_DEVICE;
 use crate::node::{At, Cmd};
 use crate::pair::device::{self, Consent, Device, DeviceContent, Target, bytes};
@@ -122,7 +123,7 @@ impl Partition {
         let [_probe, lvm] = seen.of(at);
         let device = &devices[at];
         if self.pool {
-            match Lvm::parse(lvm).claim(device, &self.cluster) {
+            match Lvm::parse(lvm).claim(device, &self.cluster, MAIN_POOL) {
                 PoolDeviceState::Free => {}
                 PoolDeviceState::Ours | PoolDeviceState::Interrupted => return Ok(Todo::Nothing),
                 PoolDeviceState::Refused(kind, what, next) => return Err(State::refused(kind, what, next)),
@@ -300,7 +301,7 @@ impl Act for Partition {
 
     fn reads(&self, at: At) -> Vec<Cmd> {
         let mut reads = vec![device::probe(&self.target(at))];
-        reads.extend(self.pool.then(|| lvm::query(&self.devices[at])));
+        reads.extend(self.pool.then(|| lvm::query_device(&self.devices[at], MAIN_POOL)));
         reads
     }
 

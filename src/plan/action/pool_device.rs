@@ -8,13 +8,16 @@ use crate::change::{Change, Risk};
 use crate::node::named::Reads;
 use crate::node::{At, Cmd};
 use crate::pair::device::{self, Device, DeviceContent, Evidence, Target};
-use crate::pair::lvm::{self, GROUP, Lvm, POOL};
+use crate::pair::lvm::{self, Lvm, POOL};
 use crate::pair::refusal::RefusalKind;
 
 /// A device that is part of the pool.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PoolDevice {
+    /// The pool's name.
+    #[serde(default = "super::thin_pool::main_pool")]
+    pub pool: String,
     /// The device's path.
     pub device: String,
     /// Consent: serial or by-id name, or empty.
@@ -26,8 +29,14 @@ pub struct PoolDevice {
 /// them.
 const ADD: [&str; 2] = [include_str!("drbd_metadata/make.sh"), include_str!("pool_device.sh")];
 /// Extends the pool over 99 % of the device. The rest is the reserve for the pool's metadata.
-const EXTEND: &str = r#"LVM_SUPPRESS_FD_WARNINGS=1 lvextend -q -l +99%PVS "$1" "$2""#;
-const EXTENTS_IN_USE: &str = r#"LVM_SUPPRESS_FD_WARNINGS=1 pvs --noheadings -o pv_pe_alloc_count "$1""#;
+const EXTEND: &str = r#"lvextend -q -l +99%PVS "$2" "$volume""#;
+const EXTENTS_IN_USE: &str = r#"pvs --noheadings -o pv_pe_alloc_count "$volume""#;
+/// Sets `$volume` to the physical volume on the device `$1`, which is the unlocked mapping if the device is encrypted.
+const PHYSICAL_VOLUME: &str = r#"
+export LVM_SUPPRESS_FD_WARNINGS=1
+volume=$1
+[ ! -e /etc/hapair/disk-key.jwe ] || volume=$(hapair-crypt mapping "$1")
+"#;
 const SECTOR_SIZES: &str = r#"blockdev --getss "$1" && blockdev --getss "/dev/mapper/$2_tdata""#;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,6 +49,11 @@ enum Todo {
 }
 
 impl PoolDevice {
+    /// `GROUP/pool`, as LVM's commands take it.
+    fn volume(&self) -> String {
+        format!("{}/{POOL}", lvm::group(&self.pool))
+    }
+
     /// The node's records are named after the resource, so using the name `pool` leaves the first device's records
     /// untouched.
     fn target(&self) -> Target<'_> {
@@ -49,9 +63,9 @@ impl PoolDevice {
     fn probes(&self) -> Reads {
         vec![
             ("device", device::probe(&self.target())),
-            ("lvm", lvm::query(&self.device)),
-            ("extents", Cmd::read_sh(EXTENTS_IN_USE, [&self.device])),
-            ("sectors", Cmd::read_sh(SECTOR_SIZES, [self.device.clone(), format!("{GROUP}-{POOL}")])),
+            ("lvm", lvm::query_device(&self.device, &self.pool)),
+            ("extents", Cmd::read_sh(&format!("{PHYSICAL_VOLUME}{EXTENTS_IN_USE}"), [&self.device])),
+            ("sectors", Cmd::read_sh(SECTOR_SIZES, [self.device.clone(), self.volume().replace('/', "-")])),
         ]
     }
 
@@ -59,12 +73,14 @@ impl PoolDevice {
         let outputs = seen.named(at, &self.probes());
         let (device, lvm) = (device::parse(&outputs["device"].text()), Lvm::parse(&outputs["lvm"]));
         let name = device.name();
-        if lvm.pool().is_none() {
-            return Err(State::preflight(format!("there is no pool {GROUP}/{POOL}"), "run hapair install"));
+        if lvm.pool(&self.pool).is_none() {
+            return Err(State::preflight(format!("there is no pool {}", self.volume()), "run hapair install"));
         }
         match lvm.here.as_ref().map(|(group, _)| group.as_str()) {
-            Some(GROUP) if outputs["extents"].line() == "0" => return Ok((Todo::Extend, device)),
-            Some(GROUP) => return Ok((Todo::Nothing, device)),
+            Some(group) if group == lvm::group(&self.pool) => {
+                return Ok((if outputs["extents"].line() == "0" { Todo::Extend } else { Todo::Nothing }, device));
+            }
+            None if lvm.encrypted && device.making => return Ok((Todo::Add, device)),
             Some("") if device.making => return Ok((Todo::Add, device)),
             _ => {}
         }
@@ -98,7 +114,7 @@ impl PoolDevice {
 
 impl Act for PoolDevice {
     fn title(&self) -> String {
-        format!("add {} to the pool {GROUP}/{POOL}", self.device)
+        format!("add {} to the pool {}", self.device, self.volume())
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
@@ -126,9 +142,9 @@ impl Act for PoolDevice {
             Ok((Todo::Add, device)) => (Some(ADD.concat()), device),
             Ok((Todo::Erase(_), device)) => (Some(ADD.join(device::ERASE)), device),
         };
-        let more = ["", self.erase.trim(), GROUP];
+        let more = ["", self.erase.trim(), &lvm::group(&self.pool)];
         let add = script.map(|script| device::guarded(&self.target(), &device.raw, &script, &more));
-        let extend = Cmd::write_sh(EXTEND, [format!("{GROUP}/{POOL}"), self.device.clone()]);
+        let extend = Cmd::write_sh(&format!("{PHYSICAL_VOLUME}{EXTEND}"), [self.device.clone(), self.volume()]);
         Ok(add.into_iter().chain([extend]).map(|cmd| WriteCommand::new(at, cmd)).collect())
     }
 }
@@ -143,7 +159,10 @@ mod tests {
     const LVM: &str = "installed=yes\nvolume=pool|1073741824|twi-aotz--||3.93|10.1\n";
 
     fn todo(erase: &str, outputs: [&str; 4]) -> Result<Todo, RefusalKind> {
-        let (action, outputs) = (PoolDevice { device: "/dev/sdb".into(), erase: erase.into() }, outputs.map(output_of));
+        let (action, outputs) = (
+            PoolDevice { pool: "main".into(), device: "/dev/sdb".into(), erase: erase.into() },
+            outputs.map(output_of),
+        );
         match action.todo(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING }) {
             Ok((todo, _)) => Ok(todo),
             Err(State::Refused(refusal)) => Err(refusal.kind),

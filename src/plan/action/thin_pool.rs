@@ -6,10 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use super::drbd_metadata::assumed_probe;
 use super::given::number;
+use crate::answers::MAIN_POOL;
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 use crate::pair::device::{self, Device, DeviceContent, Evidence, Target};
-use crate::pair::lvm::{self, GROUP, Lvm, POOL, PoolDeviceState, Volume};
+use crate::pair::lvm::{self, Lvm, POOL, PoolDeviceState, Volume};
 use crate::pair::refusal::RefusalKind;
 use crate::plan::action::{Act, ByHand, ProbeOutputs, State, WriteCommand, output_of};
 
@@ -17,6 +18,9 @@ use crate::plan::action::{Act, ByHand, ProbeOutputs, State, WriteCommand, output
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ThinPool {
+    /// The pool's name.
+    #[serde(default = "main_pool")]
+    pub pool: String,
     /// The node's device.
     pub device: String,
     /// Consent: serial or by-id name, or empty.
@@ -29,11 +33,19 @@ pub struct ThinPool {
     /// The minor number of `resource`.
     #[serde(deserialize_with = "number")]
     pub minor: u32,
+    /// For a further pool: the main pool's device, whose sector size this device must have too.
+    #[serde(default)]
+    pub like: String,
+}
+
+pub(super) fn main_pool() -> String {
+    MAIN_POOL.to_owned()
 }
 
 /// The two halves of the script that creates the pool. If the device has to be erased, the erase script goes between
 /// them.
 const MAKE: [&str; 2] = [include_str!("drbd_metadata/make.sh"), include_str!("thin_pool/make.sh")];
+const SECTOR_SIZES: &str = r#"blockdev --getss "$1" && blockdev --getss "$2""#;
 const ZERO: &str = r#"LVM_SUPPRESS_FD_WARNINGS=1 lvchange -q --zero y "$1""#;
 
 /// What is to be done.
@@ -48,17 +60,26 @@ enum Todo {
 }
 
 impl ThinPool {
+    fn group(&self) -> String {
+        lvm::group(&self.pool)
+    }
+
+    /// `GROUP/pool`, as LVM's commands take it.
+    fn volume(&self) -> String {
+        format!("{}/{POOL}", self.group())
+    }
+
     fn target(&self) -> Target<'_> {
         Target { device: &self.device, resource: &self.resource, minor: Some(self.minor) }
     }
 
     fn todo(&self, at: At, device: &Device, seen: &ProbeOutputs<'_>) -> Result<Todo, State> {
-        let [_probe, lvm] = seen.of(at);
+        let [_probe, lvm, sectors] = seen.of(at);
         let refuse = |kind, what: String, next: String| Err(State::refused(kind, what, next));
         let name = device.name();
         let lvm = Lvm::parse(lvm);
-        match lvm.claim(device, &self.cluster) {
-            PoolDeviceState::Ours if lvm.pool().is_some_and(Volume::zeroes) => return Ok(Todo::Nothing),
+        match lvm.claim(device, &self.cluster, &self.pool) {
+            PoolDeviceState::Ours if lvm.pool(&self.pool).is_some_and(Volume::zeroes) => return Ok(Todo::Nothing),
             PoolDeviceState::Ours => return Ok(Todo::Zero),
             PoolDeviceState::Interrupted => return Ok(Todo::Make),
             PoolDeviceState::Refused(kind, what, next) => return refuse(kind, what, next),
@@ -66,6 +87,22 @@ impl ThinPool {
         }
         if let Some((what, next)) = device.unusable() {
             return refuse(RefusalKind::Preflight, what, next);
+        }
+        if !device.block && self.pool != MAIN_POOL {
+            let what = format!("there is no disk or partition {} for the pool {}", device.path, self.pool);
+            return refuse(
+                RefusalKind::Preflight,
+                what,
+                "`lsblk` lists them; hapair creates no partition for a further pool".to_owned(),
+            );
+        }
+        if let [own, main] = sectors.text().split_whitespace().collect::<Vec<_>>()[..]
+            && own != main
+        {
+            let what = format!(
+                "{name} has sectors of {own} bytes, and the main pool has {main}: no disk could move between them"
+            );
+            return refuse(RefusalKind::Preflight, what, "use a disk with the same logical sector size".to_owned());
         }
         if !device.block {
             return Err(State::Unknown(format!("{} is not there yet", device.path)));
@@ -79,6 +116,12 @@ impl ThinPool {
             // An earlier run has ended before LVM wrote anything.
             DeviceContent::Empty | DeviceContent::Interrupted { complete: false } => Todo::Make,
             DeviceContent::Erasable(what) => Todo::Erase(what),
+            DeviceContent::Foreign { what, next } if self.pool != MAIN_POOL => {
+                let next = format!(
+                    "{next}\n  for a further pool, that consent is the option --erase NODE=SERIAL, or `erase` and `second_erase` under `pools`"
+                );
+                return refuse(RefusalKind::Consent, what, next);
+            }
             DeviceContent::Foreign { what, next } => return refuse(RefusalKind::Consent, what, next),
             DeviceContent::Ours | DeviceContent::Unrecorded(_) | DeviceContent::Interrupted { .. } => {
                 return refuse(
@@ -97,25 +140,29 @@ impl ThinPool {
 
 impl Act for ThinPool {
     fn title(&self) -> String {
-        format!("create the thin pool {GROUP}/{POOL} for the VMs' disks on {}", self.device)
+        format!("create the thin pool {} for the VMs' disks on {}", self.volume(), self.device)
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![device::probe(&self.target()), lvm::query(&self.device)]
+        let sectors = (!self.like.is_empty()).then(|| Cmd::read_sh(SECTOR_SIZES, [&self.device, &self.like]));
+        [device::probe(&self.target()), lvm::query_device(&self.device, &self.pool)]
+            .into_iter()
+            .chain(sectors)
+            .collect()
     }
 
     fn evaluate(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let [probe, _lvm] = seen.of(at);
         let device = device::parse(&probe.text());
-        let (name, size) = (device.name(), device::bytes(device.size));
+        let (name, size, pool) = (device.name(), device::bytes(device.size), self.volume());
         match self.todo(at, &device, seen) {
             Err(state) => state,
             Ok(Todo::Nothing) => State::Satisfied,
-            Ok(Todo::Zero) => State::drift(format!("make {GROUP}/{POOL} zero new blocks")),
-            Ok(Todo::Make) => State::drift(format!("create the thin pool {GROUP}/{POOL} on {name}, {size}")),
+            Ok(Todo::Zero) => State::drift(format!("make {pool} zero new blocks")),
+            Ok(Todo::Make) => State::drift(format!("create the thin pool {pool} on {name}, {size}")),
             Ok(Todo::Erase(what)) => State::Drift(
                 Change::new(format!(
-                    "ERASE {what} (named by `erase: {}`), then create the thin pool {GROUP}/{POOL} there",
+                    "ERASE {what} (named by `erase: {}`), then create the thin pool {pool} there",
                     self.erase.trim()
                 ))
                 .risk(Risk::DestroysData),
@@ -130,8 +177,9 @@ impl Act for ThinPool {
     }
 
     fn left_after_undo(&self) -> Option<String> {
+        let group = self.group();
         Some(format!(
-            "The volume group {GROUP} on {} stays, with the disks of the VMs: an install with the same answers finds them again. To remove it, run `vgremove {GROUP}` on each node.",
+            "The volume group {group} on {} stays, with the disks of the VMs: an install with the same answers finds them again. To remove it, run `vgremove {group}` on each node.",
             self.device
         ))
     }
@@ -142,11 +190,11 @@ impl Act for ThinPool {
         let script = match self.todo(at, &device, seen) {
             Err(state) => bail!("must not be done: {state:?}"),
             Ok(Todo::Nothing) => return Ok(Vec::new()),
-            Ok(Todo::Zero) => return Ok(vec![WriteCommand::new(at, Cmd::write_sh(ZERO, [format!("{GROUP}/{POOL}")]))]),
+            Ok(Todo::Zero) => return Ok(vec![WriteCommand::new(at, Cmd::write_sh(ZERO, [self.volume()]))]),
             Ok(Todo::Make) => MAKE.concat(),
             Ok(Todo::Erase(_)) => MAKE.join(device::ERASE),
         };
-        let more = ["", self.erase.trim(), GROUP, &lvm::tag(&self.cluster)];
+        let more = ["", self.erase.trim(), &self.group(), &lvm::tag(&self.cluster)];
         Ok(vec![WriteCommand::new(at, device::guarded(&self.target(), &device.raw, &script, &more))])
     }
 }
@@ -160,6 +208,8 @@ mod tests {
 
     fn judge(erase: &str, device: &str, lvm: &str) -> (State, String) {
         let pool = ThinPool {
+            pool: main_pool(),
+            like: String::new(),
             device: "/dev/sda3".into(),
             erase: erase.into(),
             cluster: "pair".into(),

@@ -1,12 +1,15 @@
 //! The VMs' disks on both nodes: a thin volume each, with DRBD's metadata, created once.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Result, anyhow};
 use serde::{Deserialize, Serialize};
 
 use super::given::words;
+use crate::answers::MAIN_POOL;
 use crate::node::{At, Cmd};
 use crate::pair::device::bytes;
-use crate::pair::lvm::{self, GROUP, Lvm, POOL};
+use crate::pair::lvm::{self, Lvm, POOL};
 use crate::plan::action::{Act, ByHand, ProbeOutputs, State, WriteCommand, output_of};
 
 /// A pair-wide action, because the two sides of a mirror must have the same size.
@@ -21,6 +24,9 @@ pub struct ThinVolumes {
     /// Names of the volumes to which an image is copied afterwards.
     #[serde(default, deserialize_with = "words")]
     pub filled: Vec<String>,
+    /// For each volume that is not in the main pool on both nodes: its name, and its pool on each node.
+    #[serde(default, deserialize_with = "words")]
+    pub pools: Vec<String>,
 }
 
 /// A volume that has to be created on a node, or that has to get its metadata.
@@ -28,22 +34,25 @@ pub struct ThinVolumes {
 struct MissingVolume {
     at: At,
     name: String,
+    pool: String,
     bytes: u64,
     /// An image is to be copied to the volume, because neither node has its data yet.
     filled: bool,
 }
 
-/// Creates the volumes and their DRBD metadata. A volume keeps the tag `$3` until its metadata is complete. Nothing has
+/// Creates the volumes and their DRBD metadata. A volume keeps the tag `$1` until its metadata is complete. Nothing has
 /// written to a volume with that tag, so an interrupted run is simply repeated. DRBD refuses to create metadata on a
 /// device that it is using.
 const MAKE: &str = r#"
-# $1 volume group, $2 pool, $3 tag; then NAME BYTES TAG of each, where TAG may be empty
+# $1 tag; then GROUP NAME BYTES TAG of each, where TAG may be empty
 export LVM_SUPPRESS_FD_WARNINGS=1
-group=$1 pool=$2 tag=$3
-shift 3
-while [ $# -ge 3 ]; do
+tag=$1
+shift
+while [ $# -ge 4 ]; do
+	group=$1
+	shift
 	if ! lvs "$group/$1" >/dev/null 2>&1; then
-		lvcreate -q -y -V "$2b" --thinpool "$group/$pool" -n "$1" --addtag "$tag" ${3:+--addtag "$3"} || exit 1
+		lvcreate -q -y -V "$2b" --thinpool "$group/pool" -n "$1" --addtag "$tag" ${3:+--addtag "$3"} || exit 1
 	fi
 	case $1 in
 	*+volume_*) drbdadm create-md --force "${1%+volume_*}/${1##*+volume_}" </dev/null || exit 1 ;;
@@ -68,19 +77,42 @@ impl ThinVolumes {
         self.volumes.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].parse::<u64>().unwrap_or(0) << 20)).collect()
     }
 
+    fn pool(&self, volume: &str, at: At) -> &str {
+        let listed = self.pools.chunks_exact(3).find(|words| words[0] == volume);
+        listed.map_or(MAIN_POOL, |words| &words[1 + at.index()])
+    }
+
+    /// Checks that a volume can be where DRBD's configuration looks for it.
+    fn require_pool(&self, name: &str, at: At, lvm: &Lvm) -> Result<(), State> {
+        let (node, pool) = (&self.nodes[at], self.pool(name, at));
+        if lvm.pool(pool).is_none() {
+            return Err(State::Unknown(format!(
+                "{node}: the thin pool {}/{POOL} does not exist yet",
+                lvm::group(pool)
+            )));
+        }
+        match lvm.volume(name).filter(|volume| volume.pool != pool) {
+            None => Ok(()),
+            Some(volume) => Err(State::preflight(
+                format!("the existing disk {name} on {node} is in the pool {}, and not in {pool}", volume.pool),
+                format!(
+                    "give that disk the pool {} (`pool` in the answers, or --pool); `hapair vm disk move` can change it later",
+                    volume.pool
+                ),
+            )),
+        }
+    }
+
     fn missing(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<MissingVolume>, State> {
         let found = At::BOTH.map(|at| Lvm::parse(seen.only(at)));
-        for at in At::BOTH {
-            if found[at].pool().is_none() {
-                return Err(State::Unknown(format!("{}: the thin pool does not exist yet", self.nodes[at])));
-            }
-        }
         let mut missing = Vec::new();
         for (name, asked) in self.wanted() {
+            At::BOTH.into_iter().try_for_each(|at| self.require_pool(&name, at, &found[at]))?;
+            let group = lvm::group(self.pool(&name, At::First));
             if found.iter().any(|lvm| lvm.volume(&name).is_some_and(|volume| volume.has_tag(lvm::CLONING))) {
                 return Err(State::preflight(
-                    format!("{GROUP}/{name} is left of a clone that was interrupted, and its two copies may differ"),
-                    format!("run that `hapair vm clone` again, or delete it on both nodes: lvremove {GROUP}/{name}"),
+                    format!("{group}/{name} is left of a clone that was interrupted, and its two copies may differ"),
+                    format!("run that `hapair vm clone` again, or delete it on both nodes: lvremove {group}/{name}"),
                 ));
             }
             let there = found.each_ref().map(|lvm| lvm.volume(&name).filter(|volume| !volume.is_new()));
@@ -94,20 +126,25 @@ impl ThinVolumes {
             let without = At::BOTH.into_iter().filter(|at| there[*at].is_none());
             // If one side already exists, the other gets its data from there.
             let filled = there == [None, None] && self.filled.contains(&name);
-            missing.extend(without.map(|at| MissingVolume { at, name: name.clone(), bytes, filled }));
+            missing.extend(without.map(|at| MissingVolume {
+                at,
+                name: name.clone(),
+                pool: self.pool(&name, at).to_owned(),
+                bytes,
+                filled,
+            }));
         }
-        for at in At::BOTH {
-            let lvm = &found[at];
-            let new = missing.iter().filter(|missing| missing.at == at);
-            let more: u64 = new.map(|missing| missing.bytes).sum();
-            if more > 0
-                && let Err(why) = lvm.require_room_for_disks(more, &self.nodes[at])
-            {
-                return Err(State::preflight(
+        let mut needed = BTreeMap::<(usize, &str), u64>::new();
+        for volume in &missing {
+            *needed.entry((volume.at.index(), &volume.pool)).or_default() += volume.bytes;
+        }
+        for ((node, pool), more) in needed {
+            found[node].require_room_for_disks(pool, more, &self.nodes[node]).map_err(|why| {
+                State::preflight(
                     why,
-                    "give the VMs smaller disks, leave some out, or add a disk with `hapair pool grow DEVICE`",
-                ));
-            }
+                    format!("give the VMs smaller disks, leave some out, or {}", lvm::grow_advice(pool)),
+                )
+            })?;
         }
         Ok(missing)
     }
@@ -119,7 +156,12 @@ impl ThinVolumes {
             format!(
                 "the disk {name} has {one} on {first} and {other} on {second}: DRBD needs the same size on both sides"
             ),
-            format!("on {}: lvextend -L {}b {GROUP}/{name}", self.nodes[smaller], sizes[0].max(sizes[1])),
+            format!(
+                "on {}: lvextend -L {}b {}/{name}",
+                self.nodes[smaller],
+                sizes[0].max(sizes[1]),
+                lvm::group(self.pool(name, smaller))
+            ),
         )
     }
 }
@@ -131,7 +173,7 @@ impl Act for ThinVolumes {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![lvm::query("")]
+        vec![lvm::query()]
     }
 
     fn evaluate(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
@@ -159,7 +201,8 @@ impl Act for ThinVolumes {
     }
 
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        let pool = format!("installed=yes\nvolume={POOL}|{}|twi-aotz--||0|0", u64::MAX / 2);
+        let line = |pool: &str| format!("volume={POOL}|{}|twi-aotz--||0|0|{}\n", u64::MAX / 2, lvm::group(pool));
+        let pool: String = self.wanted().iter().map(|(name, _)| line(self.pool(name, At::First))).collect();
         ByHand::when(self, at, [vec![output_of(pool.as_str())], vec![output_of(pool)]], Vec::new())
     }
 
@@ -168,8 +211,10 @@ impl Act for ThinVolumes {
         let of = |at: At| {
             let own: Vec<&MissingVolume> = missing.iter().filter(|missing| missing.at == at).collect();
             let tag = |missing: &MissingVolume| if missing.filled { lvm::EMPTY } else { "" }.to_owned();
-            let words = own.iter().flat_map(|missing| [missing.name.clone(), missing.bytes.to_string(), tag(missing)]);
-            let first = [GROUP, POOL, lvm::NEW].map(str::to_owned).into_iter();
+            let words = own.iter().flat_map(|missing| {
+                [lvm::group(&missing.pool), missing.name.clone(), missing.bytes.to_string(), tag(missing)]
+            });
+            let first = [lvm::NEW.to_owned()].into_iter();
             (!own.is_empty())
                 .then(|| WriteCommand::new(at, Cmd::write_sh(MAKE, first.chain(words).collect::<Vec<_>>())))
         };
@@ -189,11 +234,12 @@ mod tests {
             nodes,
             volumes: volumes.split_whitespace().map(str::to_owned).collect(),
             filled: vec!["vm-db".to_owned()],
+            pools: ["vm-old", "slow", "slow"].map(str::to_owned).into(),
         };
         let [first, second] = texts.map(|text| [output_of(format!("{POOL_THERE}{text}"))]);
         let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
         let orders = action.writes(At::First, &seen).unwrap_or_default();
-        let words = |order: WriteCommand| (order.at, order.cmd.argv[7..].join(" "));
+        let words = |order: WriteCommand| (order.at, order.cmd.argv[5..].join(" "));
         (action.evaluate(At::First, &seen), orders.into_iter().map(words).collect())
     }
 
@@ -202,21 +248,30 @@ mod tests {
         let (state, orders) = judge("vm-web 100 vm-db 50 ", ["", ""]);
         assert!(matches!(state, State::Drift(_)), "{state:?}");
         assert_eq!(orders.iter().map(|(at, _)| *at).collect::<Vec<_>>(), At::BOTH);
-        assert_eq!(orders[0].1, "vm-web 104857600  vm-db 52428800 hapair-empty");
+        assert_eq!(orders[0].1, "hapair vm-web 104857600  hapair vm-db 52428800 hapair-empty");
         let there = "volume=vm-web|104857600|Vwi-aotz--||1|\n";
         assert_eq!(judge("vm-web 100", [there, there]).0, State::Satisfied);
         // Tagged: a run was interrupted before DRBD's metadata was complete.
         let new = there.replace("--||", "--|hapair-new|");
-        assert_eq!(judge("vm-web 100", [there, &new]).1, [(At::Second, "vm-web 104857600 ".to_owned())]);
+        assert_eq!(judge("vm-web 100", [there, &new]).1, [(At::Second, "hapair vm-web 104857600 ".to_owned())]);
     }
 
     #[test]
     fn a_new_side_is_as_large_as_the_one_that_has_grown() {
         let grown = "volume=vm-web|209715200|Vwi-aotz--||1|\n";
-        assert_eq!(judge("vm-web 100", [grown, ""]).1, [(At::Second, "vm-web 209715200 ".to_owned())]);
+        assert_eq!(judge("vm-web 100", [grown, ""]).1, [(At::Second, "hapair vm-web 209715200 ".to_owned())]);
         let (state, _) = judge("vm-web 100", [grown, "volume=vm-web|104857600|Vwi-aotz--||1|\n"]);
         let State::Refused(refusal) = state else { panic!("{state:?}") };
         assert_eq!(refusal.next, "on node2: lvextend -L 209715200b hapair/vm-web");
+    }
+
+    #[test]
+    fn a_volume_needs_only_its_own_pool_and_is_never_created_twice() {
+        let slow = "volume=pool|2147483648|twi-aotz--||0|0|hapair_slow\n";
+        assert_eq!(judge("vm-old 1200", [slow, slow]).1[0].1, "hapair_slow vm-old 1258291200 ");
+        assert!(matches!(judge("vm-old 100", [slow, ""]).0, State::Unknown(_)));
+        let in_main = format!("{slow}volume=vm-old|104857600|Vwi-aotz--||1||hapair\n");
+        assert!(matches!(judge("vm-old 100", [&in_main, &in_main]), (State::Refused(_), orders) if orders.is_empty()));
     }
 
     #[test]

@@ -5,7 +5,7 @@ use crate::answers::Answers;
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::mirror::{Mirror, Volume};
-use crate::pair::lvm::{self, GROUP};
+use crate::pair::lvm;
 use crate::plan::PlannedStep;
 use crate::plan::variables::backing;
 
@@ -94,7 +94,7 @@ impl Recovery<'_> {
         if let Some(label) = self.snapshot_label() {
             for Volume { number, .. } in self.volumes(loser) {
                 let (volume, snapshot) = (backing(&vm, *number), lvm::snapshot(&vm, &label, *number));
-                step.add(loser, format!("keep {lost}'s copy as {snapshot}"), "snapshot", &[GROUP, &volume, &snapshot]);
+                step.add(loser, format!("keep {lost}'s copy as {snapshot}"), "snapshot", &[&volume, &snapshot]);
             }
         }
         // DRBD applies `discard-zero-changes` before --discard-my-data. An unchanged volume on the winning node would

@@ -48,9 +48,9 @@ demote() {
 }
 demote_done() { is_up "$1" && ! drbdadm role "$1" | grep -q ^Primary; }
 
-# $1 volume group, $2 volume, $3 snapshot.
-snapshot() { lvcreate -q -s -kn -n "$3" "$1/$2"; }
-snapshot_done() { lvs "$1/$3" >/dev/null 2>&1; }
+# $1 volume, $2 snapshot. The volume is active, in whichever pool.
+snapshot() { lvcreate -q -s -kn -n "$2" /dev/hapair*/"$1"; }
+snapshot_done() { lvs --noheadings -o lv_name | sed 's/ //g' | grep -qxF "$2"; }
 
 # The further arguments are volumes to overwrite completely.
 discard() {

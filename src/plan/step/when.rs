@@ -73,6 +73,7 @@ const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("checks", &["none", "set", "removed"]),
     ("web", &["none", "set", "removed"]),
     ("watchdog", &["none", "set", "removed"]),
+    ("link_encryption", &["none", "set", "removed"]),
     ("timing", &["fast", "patient"]),
     ("mirror", &["none", "set"]),
     ("ssh_port", &["usual", "other"]),

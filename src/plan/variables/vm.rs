@@ -1,5 +1,7 @@
 //! The variables of one VM, and of each of its disks.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -8,6 +10,7 @@ use crate::answers::{
 };
 use crate::pair::drbd::VOLUME_MINOR_STEP;
 use crate::pair::image::ReadOptions;
+use crate::pair::lvm;
 use crate::pair::vm_id::VmId;
 
 /// Folder on the shared mount that holds a VM's disk and configuration.
@@ -223,6 +226,17 @@ pub(super) fn set_mirror_variables(vm: &mut Value, number: u32, answers: &Answer
     // The template of the VM's configuration for the hypervisor.
     vm["definition"] = json!(definition);
     vm["config"] = json!(format!("{FOLDER}/{name}/{name}.{ending}"));
+}
+
+/// Adds each volume's pool and volume group on each node. A volume that a node has in `configured` stays where it is.
+pub(super) fn set_pool_variables(variables: &mut Value, vm: &Vm, configured: &[BTreeMap<String, String>; 2]) {
+    for volume in variables["volumes"].as_array_mut().into_iter().flatten() {
+        let number = volume["number"].as_u64().and_then(|number| u32::try_from(number).ok()).unwrap_or_default();
+        let name = backing(&vm.name, number);
+        let pools = configured.each_ref().map(|known| known.get(&name).map_or(vm.pool_of(number), String::as_str));
+        volume["pools"] = json!(pools);
+        volume["groups"] = json!(pools.map(lvm::group));
+    }
 }
 
 pub(super) fn image(vm: &Vm) -> &'static str {

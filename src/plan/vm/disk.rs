@@ -8,8 +8,8 @@ use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
 use crate::pair::drbd::mirror::HANDLER_BAN;
 use crate::pair::drbd::{Device, DiskState, Role, VOLUME_MINOR_STEP};
+use crate::pair::lvm;
 use crate::pair::lvm::snapshots::is_scheduled;
-use crate::pair::lvm::{self, GROUP, POOL};
 use crate::pair::refusal::Refusal;
 use crate::plan::action::disk_copy::COPY;
 use crate::plan::operation::{Invocation, run_id};
@@ -86,6 +86,14 @@ impl VmState<'_> {
         self.present().find(primary).or(self.absent.map(At::peer)).unwrap_or(At::First)
     }
 
+    /// The volume with this number under the VM's mirror on a node.
+    pub(super) fn volume<'d>(&self, disks: &'d Disks, at: At, number: u32) -> Result<&'d lvm::Volume, Refusal> {
+        let name = backing(self.name, number);
+        let missing =
+            || refuse(format!("there is no volume {name} on {}", self.nodes[at]), "hapair install creates it");
+        disks.lvm[at].volume(&name).map_or_else(missing, Ok)
+    }
+
     pub(super) fn snapshot_node(&self, label: &str) -> Result<At, Refusal> {
         let all = self.snapshots();
         if let Some((at, _)) = all.iter().find(|(_, known)| *known == label) {
@@ -115,11 +123,10 @@ impl VmState<'_> {
         if self.keep_reserve {
             self.require_room_for_snapshot(disks, at, label)?;
         }
-        let pairs = disks
-            .volumes
-            .iter()
-            .flat_map(|volume| [backing(self.name, *volume), lvm::snapshot(self.name, label, *volume)]);
-        let (volumes, several) = (pairs.collect::<Vec<_>>(), disks.volumes.len() > 1);
+        let (mut volumes, several) = (Vec::new(), disks.volumes.len() > 1);
+        for number in &disks.volumes {
+            volumes.extend([self.volume(disks, at, *number)?.full_name(), lvm::snapshot(self.name, label, *number)]);
+        }
         let pauses = several && self.absent.is_some() && self.runs_on().is_some();
         if pauses && !self.kvm {
             let what = "under Xen, one node can't snapshot several disks of a running guest at the same instant";
@@ -142,13 +149,10 @@ impl VmState<'_> {
     fn require_room_for_snapshot(&self, disks: &Disks, at: At, label: &str) -> Result<(), Refusal> {
         let (name, node, lvm) = (self.name, self.nodes[at], &disks.lvm[at]);
         let next =
-            "remove a snapshot (`hapair vm list` shows them), or add a disk to the pool with `hapair pool grow DEVICE`";
-        let (used, pool) = lvm.pool().map_or((0, 0), |pool| (pool.used, pool.bytes));
-        if used >= FULL {
-            return refuse(
-                format!("the pool {GROUP}/{POOL} on {node} is {used} % full, and a full pool stops all VMs"),
-                next,
-            );
+            |pool: &str| format!("remove a snapshot (`hapair vm list` shows them), or {}", lvm::grow_advice(pool));
+        if let Some(lvm::Volume { pool, used, .. }) = disks.pools(name, at).find(|pool| pool.used >= FULL) {
+            let what = format!("{} on {node} is {used} % full, and a full pool stops its VMs", lvm::describe(pool));
+            return refuse(what, next(pool));
         }
         let count = self.snapshots().iter().filter(|(_, known)| is_scheduled(known) == is_scheduled(label)).count();
         if count >= if is_scheduled(label) { MAX_SCHEDULED_SNAPSHOTS } else { MAX_MANUAL_SNAPSHOTS } {
@@ -157,17 +161,19 @@ impl VmState<'_> {
                 format!("remove one with `hapair vm snapshot {name} LABEL --remove`; `hapair vm list` shows them"),
             );
         }
-        let volumes = disks.volumes.iter().filter_map(|number| lvm.volume(&backing(name, *number)));
-        let (needed, free) = (volumes.map(lvm::Volume::allocated).sum(), pool.saturating_sub(lvm.commitment().total()));
-        if !is_scheduled(label) && needed > free {
-            let (needed, free) = (bytes(needed), bytes(free));
-            return refuse(
-                format!(
-                    "a snapshot of {name} can grow to {needed}, but only {free} of the pool on {node} are not reserved for disks and \
-                     other snapshots"
-                ),
-                format!("{next}; for a snapshot that you will remove soon: --ignore {POOL_RESERVE}"),
-            );
+        for lvm::Volume { pool, bytes: size, .. } in disks.pools(name, at).filter(|_| !is_scheduled(label)) {
+            let needed: u64 = disks.backing(name, at).filter(|it| it.pool == *pool).map(lvm::Volume::allocated).sum();
+            let free = size.saturating_sub(lvm.commitment(pool).total());
+            if needed > free {
+                let (needed, free, there) = (bytes(needed), bytes(free), lvm::describe(pool));
+                return refuse(
+                    format!(
+                        "a snapshot of {name} can grow to {needed}, but only {free} of {there} on {node} are not reserved for disks and \
+                         other snapshots"
+                    ),
+                    format!("{}; for a snapshot that you will remove soon: --ignore {POOL_RESERVE}", next(pool)),
+                );
+            }
         }
         Ok(())
     }
@@ -177,7 +183,7 @@ impl VmState<'_> {
         let lvm = self.disks.iter().flat_map(|disks| &disks.lvm[at].volumes);
         let (first, others) = (lvm::snapshot(self.name, label, 0), format!("{}+{label}+", self.name));
         let volumes = lvm.filter(|volume| volume.name == first || volume.name.starts_with(&others));
-        let volumes: Vec<String> = volumes.map(|volume| format!("{GROUP}/{}", volume.name)).collect();
+        let volumes: Vec<String> = volumes.map(lvm::Volume::full_name).collect();
         Ok(Invocation::new("vm-snapshot-remove", json!({"label": label, "node": self.nodes[at], "volumes": volumes})))
     }
 
@@ -199,19 +205,17 @@ impl VmState<'_> {
         let mut pairs = Vec::new();
         for volume in &disks.volumes {
             let snapshot = lvm::snapshot(name, label, *volume);
-            if size(&snapshot) != size(&backing(name, *volume)) {
-                let first = lvm::snapshot(name, label, 0);
+            let Some(snapshot) = lvm.volume(&snapshot).filter(|it| Some(it.bytes) == size(&backing(name, *volume)))
+            else {
+                let first = lvm.volume(&lvm::snapshot(name, label, 0)).map(lvm::Volume::full_name).unwrap_or_default();
                 return refuse(
                     format!(
                         "a disk of {name} was added or has grown since {label}: they can't be rolled back as a whole"
                     ),
-                    format!(
-                        "on {}, mount /dev/{GROUP}/{first} read-only and copy single files from it",
-                        self.nodes[at]
-                    ),
+                    format!("on {}, mount /dev/{first} read-only and copy single files from it", self.nodes[at]),
                 );
-            }
-            pairs.extend([(disks.minor + volume * VOLUME_MINOR_STEP).to_string(), format!("{GROUP}/{snapshot}")]);
+            };
+            pairs.extend([(disks.minor + volume * VOLUME_MINOR_STEP).to_string(), snapshot.full_name()]);
         }
         let variables =
             json!({"label": label, "node": self.nodes[at], "run": run_id(), "copy_program": COPY, "volumes": pairs});
@@ -240,13 +244,11 @@ impl VmState<'_> {
                 format!("the two copies of {name} are being compared, and DRBD does not resize a disk meanwhile");
             return refuse(what, "try again when /proc/drbd no longer says Verify");
         }
-        let volume = backing(name, number);
+        let (volume, pool) = (backing(name, number), self.common_pool(disks, number)?);
         let wanted = variables::volume_mib(mib);
         for at in self.present() {
             let (node, lvm) = (self.nodes[at], &disks.lvm[at]);
-            let Some(there) = lvm.volume(&volume) else {
-                return refuse(format!("there is no {GROUP}/{volume} on {node}"), "hapair install creates it");
-            };
+            let there = self.volume(disks, at, number)?;
             // LVM allocates whole extents of 4 MiB.
             if there.bytes > (wanted + 4) << 20 {
                 return refuse(
@@ -255,15 +257,16 @@ impl VmState<'_> {
                 );
             }
             if self.keep_reserve
-                && let Err(why) = lvm.require_room_for_disks((wanted << 20).saturating_sub(there.bytes), node)
+                && let Err(why) = lvm.require_room_for_disks(pool, (wanted << 20).saturating_sub(there.bytes), node)
             {
-                return refuse(why, "add a disk to the pool with `hapair pool grow DEVICE`, or choose a smaller size");
+                return refuse(why, format!("{}, or choose a smaller size", lvm::grow_advice(pool)));
             }
         }
         let variables = json!({
             "node": self.nodes[self.writer(disks)],
             "size": bytes(mib << 20),
             "mib": mib,
+            "group": lvm::group(pool),
             "volume": volume,
             "volume_mib": wanted,
             "number": number,

@@ -2,7 +2,6 @@
 
 use crate::answers::{Answers, Layout};
 use crate::node::Cmd;
-use crate::pair::lvm::GROUP;
 use crate::plan::action::command::{Command, script};
 use crate::plan::action::{Action, Scope};
 use crate::plan::step::Step;
@@ -39,12 +38,12 @@ const STATE_FILE_PREFIXES: &[&str] = &[
 /// Sets the shell's positional parameters to the volumes of the VM, of its snapshots and of its last backup.
 const VOLUMES: &str = r#"
 export LVM_SUPPRESS_FD_WARNINGS=1
-group=$1 vm=$2
-volumes=$(lvs --noheadings -o lv_name "$group") || exit 1
+vm=$1
+volumes=$(lvs --noheadings -o lv_full_name) || exit 1
 set --
 for volume in $volumes; do
-	case $volume in
-	"vm-$vm" | "vm-$vm+volume_"* | "_backup+$vm+"*) set -- "$@" "$volume" ;;
+	case ${volume#hapair*/} in
+	"vm-$vm" | "vm-$vm+volume_"* | "_moved+vm-$vm" | "_moved+vm-$vm+"* | "_backup+$vm+"*) set -- "$@" "$volume" ;;
 	# A disk of another VM: vm-web+volume_1 is no snapshot of a VM called vm-web.
 	"$vm+volume_"*) ;;
 	"$vm+"*) set -- "$@" "$volume" ;;
@@ -55,7 +54,7 @@ done
 /// A read that succeeds on a node that has a disk or a snapshot under this name.
 pub fn disk_exists_query(answers: &Answers, vm: &str) -> Cmd {
     match answers.storage.layout {
-        Layout::DrbdPerVm => Cmd::read_sh(&format!("{VOLUMES}[ $# -gt 0 ]"), [GROUP, vm]),
+        Layout::DrbdPerVm => Cmd::read_sh(&format!("{VOLUMES}[ $# -gt 0 ]"), [vm]),
         Layout::Ocfs2 => Cmd::read(["test", "-e", &variables::vm_disk(answers, vm, 0)]),
     }
 }
@@ -64,7 +63,7 @@ pub fn disk_exists_query(answers: &Answers, vm: &str) -> Cmd {
 pub fn delete_disk_plan(answers: &Answers, vm: &str) -> Plan {
     // A backup that has just ended may be removing a snapshot too.
     const DELETE: &str =
-        r#"for volume; do lvremove -q -y "$group/$volume" || ! lvs "$group/$volume" >/dev/null 2>&1 || exit 1; done"#;
+        r#"for volume; do lvremove -q -y "$volume" || ! lvs "$volume" >/dev/null 2>&1 || exit 1; done"#;
     const DELETED: &str = r"[ $# -eq 0 ]";
     const FOLDER: &str = r#"grep -qF " $1 ocfs2 " /proc/mounts || { echo "$1 is not mounted" >&2; exit 1; }; "#;
     let command = match answers.storage.layout {
@@ -72,7 +71,7 @@ pub fn delete_disk_plan(answers: &Answers, vm: &str) -> Plan {
             format!("delete the disk of {vm} and its snapshots"),
             &format!("{VOLUMES}{DELETE}"),
             &format!("{VOLUMES}{DELETED}"),
-            [GROUP, vm],
+            [vm],
         ),
         Layout::Ocfs2 => {
             let folder = variables::vm_folder(answers, vm);
@@ -111,7 +110,7 @@ mod tests {
         answers.storage.layout = Layout::DrbdPerVm;
         let plan = delete_disk_plan(&answers, vm);
         let Some(Action::Command(command)) = plan.steps[0].actions[0].any() else { panic!("{plan:?}") };
-        let tools = format!("lvs() {{ printf '  %s\\n' {there}; }}; lvremove() {{ echo \"$3\"; }};\n");
+        let tools = format!("lvs() {{ printf '  hapair/%s\\n' {there}; }}; lvremove() {{ echo \"$3\"; }};\n");
         let mut words = command.run.clone();
         words[2].insert_str(0, &tools);
         #[allow(clippy::disallowed_methods)]

@@ -2,24 +2,26 @@
 
 use super::{VmState, refuse};
 use crate::node::At;
-use crate::pair::lvm::{GROUP, POOL};
+use crate::pair::lvm::{self, Volume};
 use crate::pair::refusal::Refusal;
 
 impl VmState<'_> {
-    /// Refuses if the VM is running and either node's pool is full. A write that waits for space keeps the device open,
+    /// Refuses if the VM is running and one of its pools is full on either node. A write that waits for space keeps the device open,
     /// so the stop would fail and the node would be fenced. `verb` completes the phrase "can't be".
     pub fn refuse_full_pool(&self, verb: &str) -> Result<(), Refusal> {
         let Some(disks) = self.disks.as_ref().filter(|_| self.runs_on().is_some()) else { return Ok(()) };
         for at in At::BOTH {
             // `D` in the health field of lv_attr: out of data space.
-            if disks.lvm[at].pool().is_some_and(|pool| pool.used >= 100 || pool.attributes.chars().nth(8) == Some('D'))
-            {
+            let is_full = |pool: &&Volume| pool.used >= 100 || pool.attributes.chars().nth(8) == Some('D');
+            if let Some(Volume { pool, .. }) = disks.pools(self.name, at).find(is_full) {
                 return refuse(
                     format!(
-                        "{} can't be {verb} while the pool on {} is full: its writes would hang, and the cluster would fence its node",
-                        self.name, self.nodes[at]
+                        "{} can't be {verb} while {} on {} is full: its writes would hang, and the cluster would fence its node",
+                        self.name,
+                        lvm::describe(pool),
+                        self.nodes[at]
                     ),
-                    format!("remove a snapshot there (`hapair vm list` shows them), or enlarge {GROUP}/{POOL}"),
+                    format!("remove a snapshot there (`hapair vm list` shows them), or {}", lvm::grow_advice(pool)),
                 );
             }
         }

@@ -86,7 +86,7 @@ fn power_is_cut_where_the_guest_runs_and_only_while_the_cluster_follows() {
 fn a_snapshot_is_taken_where_the_vm_does_not_run() {
     let on_first = found(Some(disk("Primary/Secondary", "")), "node1");
     let operation = VmOperation::Snapshot("old".to_owned());
-    assert_eq!(plan(&on_first, &operation), Ok(vec!["[2] snapshot hapair/web+old on node2".to_owned()]));
+    assert_eq!(plan(&on_first, &operation), Ok(vec!["[2] snapshot web+old on node2".to_owned()]));
     let again = found(Some(disk("Primary/Secondary", "volume=web+old|1077936128|Vri---tz-k||1|\n")), "node1");
     assert!(plan(&again, &operation).is_err_and(|why| why.contains("already has a snapshot old, on node2")));
     assert_eq!(

@@ -1,12 +1,13 @@
 //! Operations that delete or create volumes of an existing VM: removing a disk, and cloning.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
+use super::pool::LEFT_BEHIND;
 use super::{VmState, refuse};
 use crate::pair::drbd::VOLUME_MINOR_STEP;
-use crate::pair::lvm::{self, CLONING, GROUP, Volume};
+use crate::pair::lvm::{self, CLONING, Volume};
 use crate::pair::refusal::Refusal;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::variables::{UEFI_VOLUME, backing, mirror};
@@ -19,37 +20,42 @@ impl VmState<'_> {
     /// When the copies of the other volumes are not in sync.
     pub fn delete_disk(&self, number: u32) -> Result<(u32, Invocation), Refusal> {
         let (name, disks) = (self.name, self.synced_disks("the removal of a disk")?);
-        let is_its = |volume: &&str| match volume.split('+').collect::<Vec<_>>()[..] {
+        let is_its = |volume: &str| match volume.split('+').collect::<Vec<_>>()[..] {
             ["_backup", vm, own, _] => vm == name && own == number.to_string(),
-            [vm, label, _] => vm == name && *volume == lvm::snapshot(name, label, number),
-            _ => *volume == backing(name, number),
+            [vm, label, _] if vm == name => volume == lvm::snapshot(name, label, number),
+            _ => volume.trim_start_matches(LEFT_BEHIND) == backing(name, number),
         };
-        let all = disks.lvm.iter().flat_map(|lvm| &lvm.volumes).map(|volume| volume.name.as_str());
-        let volumes: BTreeSet<String> = all.filter(is_its).map(|volume| format!("{GROUP}/{volume}")).collect();
+        let all = disks.lvm.iter().flat_map(|lvm| &lvm.volumes);
+        let volumes: BTreeSet<String> = all.filter(|it| is_its(&it.name)).map(Volume::full_name).collect();
         let minor = disks.minor + number * VOLUME_MINOR_STEP;
         Ok((minor, Invocation::new("disk-remove", json!({"number": number + 1, "minor": minor, "volumes": volumes}))))
     }
 
-    /// Prepares a clone. Returns the size in MiB of each disk, and the operation that creates the clone's volumes as
+    /// Prepares a clone. Returns the size in MiB and the pool of each disk, and the operation that creates the clone's volumes as
     /// thin snapshots.
     ///
     /// # Errors
     /// When the copies are not in sync, the snapshot does not exist, volumes with the new name exist, or the pool has
     /// too little space.
-    pub fn copy_disks(&self, new: &str, label: Option<&str>) -> Result<(Vec<u64>, Invocation), Refusal> {
+    pub fn copy_disks(&self, new: &str, label: Option<&str>) -> Result<(Vec<(u64, String)>, Invocation), Refusal> {
         let (name, disks) = (self.name, self.synced_disks("a clone")?);
         let at = label.map_or(Ok(self.writer(disks)), |label| self.snapshot_node(label))?;
-        let (mut sizes, mut pairs, mut total) = (Vec::new(), Vec::new(), 0);
+        let (mut sizes, mut pairs, mut needed) = (Vec::new(), Vec::new(), BTreeMap::<&str, u64>::new());
         for &number in &disks.volumes {
             let source = label.map_or_else(|| backing(name, number), |label| lvm::snapshot(name, label, number));
             let Some(volume) = disks.lvm[at].volume(&source) else {
                 return refuse(format!("{name} has got a disk since that snapshot"), "choose a later one, or none");
             };
+            if label.is_none() {
+                self.common_pool(disks, number)?;
+            }
             // The inverse of `volume_mib`.
             let mib = volume.bytes >> 20;
-            sizes.extend((number < UEFI_VOLUME).then(|| mib.saturating_sub(1 + mib.div_ceil(32 << 10))));
-            total += volume.bytes;
-            pairs.extend([source, backing(new, number)]);
+            sizes.extend(
+                (number < UEFI_VOLUME).then(|| (mib.saturating_sub(1 + mib.div_ceil(32 << 10)), volume.pool.clone())),
+            );
+            *needed.entry(&volume.pool).or_default() += volume.bytes;
+            pairs.extend([volume.full_name(), backing(new, number)]);
         }
         for at in self.present() {
             let (node, lvm) = (self.nodes[at], &disks.lvm[at]);
@@ -59,11 +65,10 @@ impl VmState<'_> {
                 let next = format!("choose another name, or delete that disk: hapair vm remove {new} --delete-disk");
                 return refuse(format!("{node} has the disk of an earlier VM {new}"), next);
             }
-            if let Err(why) = lvm.require_room_for_disks(total, node) {
-                return refuse(
-                    format!("with the clone, {why}"),
-                    "add a disk to the pool with `hapair pool grow DEVICE`",
-                );
+            for (pool, more) in &needed {
+                if let Err(why) = lvm.require_room_for_disks(pool, *more, node) {
+                    return refuse(format!("with the clone, {why}"), lvm::grow_advice(pool));
+                }
             }
         }
         let variables = json!({

@@ -151,7 +151,7 @@ impl Cluster {
                 time: self.on(number, "date +%s").trim().parse().unwrap(),
                 node: Some(usage(3, now)),
                 vms,
-                pool: Some(pool),
+                pools: [("main".to_owned(), pool)].into(),
             };
             self.on(
                 number,

@@ -70,13 +70,17 @@ pub(crate) fn drbdsetup(call: &Call) -> Result<Reply> {
     let (boot, node) = (call.boot(), call.boot().node);
     let (verb, name, volume) = match call.words()[..] {
         ["show"] | ["show", "all"] => {
-            let show = |(name, own): (&String, &super::Resource)| {
+            let show = |lvm: &crate::lvm::Lvm, (name, own): (&String, &super::Resource)| {
                 let two = if own.config.allows_two_primaries { "    allow-two-primaries yes;\n" } else { "" };
-                let disk =
-                    |it: &Device| format!("    device minor {};\n    disk \"/dev/hapair/{}\";\n", it.minor, it.backing);
+                let disk = |it: &Device| {
+                    format!("    device minor {};\n    disk \"/dev/{}\";\n", it.minor, lvm.full_name(&it.backing))
+                };
                 format!("resource {name} {{\n{two}{}}}", own.devices.values().map(disk).collect::<String>())
             };
-            return boot.query(|world| Reply::lines(world.on(node).drbd.iter().map(show)));
+            return boot.query(|world| {
+                let machine = &world.machines[node];
+                Reply::lines(machine.system.iter().flat_map(|it| &it.drbd).map(|it| show(&machine.disks.lvm, it)))
+            });
         }
         [verb @ ("primary" | "secondary" | "detach" | "del-minor"), minor] => {
             let minor = minor.parse()?;
@@ -122,7 +126,9 @@ fn query(world: &mut World, verb: &str, target: Target<'_>, config: &Config, opt
         || own.into_iter().flat_map(|it| &it.devices).filter(|(number, _)| target.covers(**number)).map(|(_, it)| it);
     Some(match (verb, own) {
         ("sh-dev", _) => Reply::lines(volumes.map(|volume| format!("/dev/drbd{}", volume.minor))),
-        ("sh-ll-dev", _) => Reply::lines(volumes.map(|volume| format!("/dev/hapair/{}", volume.backing))),
+        ("sh-ll-dev", _) => {
+            Reply::lines(volumes.map(|volume| format!("/dev/{}", machine.disks.lvm.full_name(&volume.backing))))
+        }
         ("get-gi", _) => {
             let line = |state: Metadata| state.uuids.map(|uuid| format!("{uuid:016X}:")).concat() + "0:0:0:0:0:0:0";
             let lines: Option<Vec<_>> = volumes.map(|volume| metadata(machine, &volume.backing).map(line)).collect();
@@ -301,10 +307,13 @@ fn promote(world: &mut World, target: Target<'_>, is_forced: bool) -> Result<Rep
             }
         }
         device.is_primary = true;
-        promoted.push((format!("/dev/drbd{}", device.minor), format!("hapair/{}", device.backing)));
+        promoted.push((format!("/dev/drbd{}", device.minor), device.backing.clone()));
     }
     own.is_suspended &= promoted.is_empty();
-    promoted.iter().try_for_each(|(device, backing)| world.machines[target.node].link(device, backing))?;
+    let machine = &mut world.machines[target.node];
+    for (device, backing) in &promoted {
+        machine.link(device, &machine.disks.lvm.full_name(backing))?;
+    }
     Ok(reply)
 }
 

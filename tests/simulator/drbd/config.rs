@@ -46,7 +46,7 @@ impl Config {
                 "volume" => number = value.parse().ok()?,
                 "device" => config.volumes.entry(number).or_default().minor = value.rsplit(' ').next()?.parse().ok()?,
                 "disk" if value.starts_with('/') => {
-                    config.volumes.get_mut(&number)?.backing = value.replace("/dev/hapair/", "");
+                    config.volumes.get_mut(&number)?.backing = value.rsplit('/').next()?.to_owned();
                 }
                 "fence-peer" | "unfence-peer" => drop(config.handlers.insert(key.to_owned(), value.to_owned())),
                 "address" => config.port = value.rsplit(':').next()?.parse().ok()?,

@@ -37,6 +37,8 @@ fn addresses_must_exist_on_an_interface_with_a_link() {
 fn unencrypted_traffic_belongs_on_a_dedicated_link() {
     let mut sample = Sample::default();
     sample.facts[1].links[0].default_route = true;
+    assert!(sample.find().is_empty());
+    sample.answers.link_encryption = crate::answers::LinkEncryption::Never;
     let findings = sample.find();
     assert_eq!((findings.len(), findings[0].name, findings[0].error), (1, "link-shared", false));
     assert!(
@@ -197,4 +199,25 @@ fn a_missing_cable_is_one_finding_and_not_one_for_each_port() {
     sample.wire.0[0].ports = ports.map(|port| (port, address, "unreachable".to_owned())).collect();
     let findings = sample.find();
     assert!(matches!(&findings[..], [only] if only.next.contains("check the cable")), "{findings:?}");
+}
+
+#[test]
+fn only_a_link_that_nothing_else_uses_has_its_own_cable() {
+    let is_shared = |change: fn(&mut Sample)| {
+        let mut sample = Sample::default();
+        change(&mut sample);
+        crate::pair::link_encryption::is_shared(&sample.answers, &sample.facts)
+    };
+    assert!(!is_shared(|_| {}));
+    assert!(is_shared(|it| it.facts[1].links[0].default_route = true));
+    assert!(is_shared(|it| it.facts[0].links[0].kind = "vlan".to_owned()));
+    assert!(is_shared(|it| it.facts[0].links[0].carries_others = true));
+    assert!(is_shared(|it| it.answers.nodes[1].address = [10, 99, 0, 2].into()));
+    assert!(is_shared(|it| it.answers.nodes[0].ssh = crate::answers::load::net::reach("root@10.77.0.1").unwrap()));
+    assert!(is_shared(|it| it.answers.networks.push(crate::answers::Network {
+        bridge: "br0".to_owned(),
+        interface: "eth1".to_owned(),
+        second_interface: None,
+        vlan: Some(7),
+    })));
 }

@@ -116,6 +116,12 @@ kinds! {
     NotUpToDate "not-up-to-date" [PeerAway, VmChange, Rejoin];
     PoolFilling "pool-filling" [SurvivesReboot, AllowsUpdate];
     PoolFull "pool-full" [SurvivesReboot, BlocksShutdown];
+    LinkEncryption "link-encryption" [NodeAway, Install];
+    Locked "locked" [];
+    WouldNotUnlock "would-not-unlock" [SurvivesReboot, Install];
+    NotEncrypted "not-encrypted" [SurvivesReboot, Install, Unfinished];
+    NoRecoveryKey "no-recovery-key" [SurvivesReboot, Install];
+    DiskMisplaced "disk-misplaced" [SurvivesReboot, VmChange, AllowsUpdate];
     PoolOvercommitted "pool-overcommitted" [SurvivesReboot, AllowsUpdate];
     PrintedKey "printed-key" [];
     QuorumServiceStopped "quorum-service-stopped" [NodeAway, Install, Transient];

@@ -174,6 +174,12 @@ impl Restore<'_> {
             }
             volumes.push_str(&arguments);
         }
+        for (number, _) in
+            vm.numbered_disks().filter(|(own, _)| self.manifest.volumes.iter().all(|it| it.number != *own))
+        {
+            let outcome = if is_new { "it is empty" } else { "it stays as it is" };
+            preview.push_str(&format!("\nDisk {} of {name} is not in this backup, so {outcome}.", number + 1));
+        }
         let token = self.token.clone().unwrap_or_else(run_id);
         let jobs = jobs(pair, name);
         let at = At::BOTH

@@ -42,7 +42,8 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
     let uuid = uuid(&answers.cluster, &name);
     let target = |number: u32| match (number, answers.storage.layout) {
         (TPM_FILE, _) => tpm_file(&uuid),
-        (UEFI_VOLUME.., _) | (_, Layout::DrbdPerVm) => isolated::volume(vm, number, number < UEFI_VOLUME),
+        (UEFI_VOLUME.., _) => isolated::state(vm, number),
+        (_, Layout::DrbdPerVm) => isolated::disk(vm, number, &manifest.description.pool(answers, number)),
         (_, Layout::Ocfs2) => format!("{}/.verify.{vm}.{number}", answers.storage.mount),
     };
     let targets: Vec<(u32, String)> = manifest.volumes.iter().map(|it| (it.number, target(it.number))).collect();

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::pieces::Dates;
 use super::{host, job, thin};
+use crate::pair::lvm;
 use crate::run::atomic;
 
 const FOLDER: &str = "/var/lib/hapair/last-backup";
@@ -61,7 +62,7 @@ impl Base {
 
     /// Replaces the VM's earlier base. If the pool is too full or there are no volumes, removes the base instead.
     pub(super) fn save(&self, vm: &str) -> Result<()> {
-        if self.volumes.is_empty() || thin::percent_used() >= TOO_FULL {
+        if self.volumes.is_empty() || thin::percent_used(vm) >= TOO_FULL {
             return Ok(host::remove(&path(vm))?);
         }
         std::fs::create_dir_all(FOLDER)?;
@@ -88,17 +89,21 @@ pub(super) fn sweep() -> Result<()> {
         let Some((vm, _)) = volume.name.strip_prefix(PREFIX).and_then(|rest| rest.split_once('+')) else { continue };
         // The order of these checks matters: a job writes its base before it ends.
         if !host::is_active(&job::unit(vm)) && !snapshots(vm).contains(&volume.name) {
-            thin::remove(&volume.name)?;
+            thin::remove(&volume.path())?;
         }
     }
     Ok(())
 }
 
-/// Discards bases, oldest first, until the pool has room. A retained snapshot grows as its guest overwrites data.
+/// Discards bases, oldest first, until every pool has room. A retained snapshot grows as its guest overwrites data.
 pub(super) fn make_room() -> Result<()> {
     let mut all = vms();
     all.sort_by_cached_key(|vm| host::modified(&path(vm)));
-    for vm in all.iter().take_while(|_| thin::percent_used() >= TOO_FULL) {
+    let is_in_full_pool = |vm: &&String| {
+        // A snapshot is active only until the node reboots, and it may be in a pool that its disk has left.
+        thin::percent_used(vm).max(thin::fullest(snapshots(vm).iter().filter_map(|name| lvm::locate(name)))) >= TOO_FULL
+    };
+    for vm in all.iter().filter(is_in_full_pool) {
         host::log(&format!("the pool is {TOO_FULL} % full: the next backup of {vm} reads all its data"));
         discard(vm)?;
     }

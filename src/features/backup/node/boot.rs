@@ -12,12 +12,12 @@ pub(super) use self::watch::Boot;
 use super::host::{self, Host};
 use super::job::Job;
 use super::pieces::PieceSet;
-use super::{busy, fetch, guest, note, thin};
+use super::{busy, fetch, guest, note};
 use crate::exit;
 use crate::features::backup::manifest::Transfer;
 use crate::node::child;
 use crate::pair::guest::isolated;
-use crate::pair::lvm::{GROUP, POOL};
+use crate::pair::lvm::{self, POOL};
 
 /// Runs the test boot. The arguments are the time limit in seconds, whether the guest agent must respond, and the
 /// volumes. Returns the seconds that the boot took, and how the guest responded. A boot that the guest has not
@@ -72,10 +72,20 @@ fn open_folder(folder: &Path) -> std::io::Result<()> {
 /// Creates a temporary volume or file.
 pub(crate) fn create(job: &Job<'_>, target: &str, bytes: u64) -> Result<()> {
     job.record_temporary(&[target.to_owned()])?;
-    if let Some(name) = thin::name_of(target) {
+    if let Some((pool, name)) = lvm::split(target) {
         let size = format!("{}b", bytes.next_multiple_of(512));
-        return host::run(&["lvcreate", "-q", "-y", "-V", &size, "--thinpool", &format!("{GROUP}/{POOL}"), "-n", name])
-            .map(drop);
+        return host::run(&[
+            "lvcreate",
+            "-q",
+            "-y",
+            "-V",
+            &size,
+            "--thinpool",
+            &format!("{}/{POOL}", lvm::group(pool)),
+            "-n",
+            name,
+        ])
+        .map(drop);
     }
     let folder = Path::new(target).parent().context("not a path")?;
     if target.contains("/swtpm/") {

@@ -15,7 +15,7 @@ use crate::features::import::protocol as import;
 use crate::node::process::Process;
 pub(crate) use crate::node::process::{one_line, run, succeeded};
 use crate::node::{Output, quote};
-use crate::pair::lvm::usage;
+use crate::pair::lvm::{self, usage};
 
 pub(crate) const ETC: &str = "/etc/hapair/backup";
 pub(crate) const NOTES: &str = "/var/lib/hapair";
@@ -114,7 +114,7 @@ impl Host {
         let storage = match &self.pair.mount {
             _ if !self.pair.memory_grows => None,
             Some(mount) => rustix::fs::statvfs(mount.as_str()).ok().map(|it| it.f_blocks * it.f_frsize),
-            None => usage::bytes(&Process::new(usage::read().argv).output()).map(|[_used, all]| all),
+            None => Some(usage::measure(lvm::active_pools()).values().map(|pool| pool.size_bytes).sum()),
         };
         self.pair.memory_mib.max(memory_for(storage.unwrap_or(0)))
     }
@@ -202,7 +202,8 @@ mod tests {
     #[test]
     fn a_pool_of_four_tib_leaves_room_for_its_mappings_and_three_times_its_size_in_backups() {
         let status = format!("0 {} thin-pool 1 10/4096 1/67108864 - rw", 4_u64 << 31);
-        let [_, pool] = usage::bytes(&Output { stdout: status.into(), ..Output::default() }).unwrap();
+        let pool =
+            usage::parse(&Output { stdout: format!("hapair {status}").into(), ..Output::default() })["main"].size_bytes;
         assert_eq!(memory_for(pool), 6144);
     }
 }

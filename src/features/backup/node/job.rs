@@ -177,7 +177,7 @@ impl<'a> Job<'a> {
             }
             None => (
                 format!("the pool on {}", host::name()),
-                thin::percent_used() >= 95,
+                thin::percent_used(self.vm) >= 95,
                 "remove snapshots, or run hapair pool grow",
             ),
         };
@@ -203,9 +203,9 @@ impl<'a> Job<'a> {
         if self.host.pair.mount.is_some() && (!self.host.is_mounted() || peer_has_job()) {
             return Ok(());
         }
-        let remove = |path: &str| match thin::name_of(path) {
-            Some(name) if kept.iter().any(|kept| kept == name) => Ok(()),
-            Some(name) => thin::remove(name),
+        let remove = |path: &str| match crate::pair::lvm::split(path) {
+            Some((_, name)) if kept.iter().any(|kept| kept == name) => Ok(()),
+            Some(_) => thin::remove(path),
             None => host::remove(Path::new(path)).with_context(|| format!("{path} can't be removed")),
         };
         let errors: Vec<String> = noted

@@ -51,7 +51,7 @@ fn allocated(vm: &str, number: &str, bytes: u64) -> Option<PieceSet> {
     let volume = format!("{}/{number}", mirror(vm));
     let is_good = host::run(&["drbdadm", "dstate", &volume]).ok()?.starts_with("UpToDate/");
     let backing = host::run(&["drbdadm", "sh-ll-dev", &volume]).ok().filter(|_| is_good)?;
-    let thin = thin::volumes().ok()?.into_iter().find(|it| thin::path(&it.name) == backing)?;
+    let thin = thin::volumes().ok()?.into_iter().find(|it| it.path() == backing)?;
     thin::compare(&thin, &thin, bytes)
         .inspect_err(|error| host::log(&format!("{error:#}")))
         .ok()

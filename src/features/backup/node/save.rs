@@ -123,7 +123,7 @@ pub(super) fn run(job: &Job<'_>) -> Result<()> {
 /// Determines the dates of a snapshot's pieces. In case of doubt, every piece counts as changed. If the pool can't be
 /// queried at all, every piece also counts as allocated.
 fn source(taken: VolumeSnapshot, pool: &[Thin], base: Option<&Base>, date: u32) -> Result<Source> {
-    let Some(own) = pool.iter().find(|volume| thin::path(&volume.name) == taken.path) else {
+    let Some(own) = pool.iter().find(|volume| volume.path() == taken.path) else {
         let dates = Dates::new(&PieceSet::of_file(&File::open(&taken.path)?, taken.bytes), None, date);
         return Ok(Source { taken, dates, thin: None });
     };

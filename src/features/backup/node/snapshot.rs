@@ -26,14 +26,19 @@ pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<VolumeSnaps
     let side =
         reader::side(host, vm).with_context(|| format!("{name} has moved, or its mirror has changed; try again"))?;
     let path = |volume: &Volume| match &host.pair.mount {
-        None => thin::path(&base::snapshot_name(name, volume.number, run)),
+        None => Path::new(&volume.source)
+            .with_file_name(base::snapshot_name(name, volume.number, run))
+            .display()
+            .to_string(),
         Some(mount) if volume.source.starts_with(&format!("{mount}/")) => {
             format!("{mount}/.backup.{name}.{}", volume.number)
         }
         Some(_) => job.file(&format!("volume.{}", volume.number)).display().to_string(),
     };
     // Record the previous backup's snapshots as temporary too: they stay only as long as the base refers to them.
-    let earlier = base::snapshots(name).into_iter().map(|name| thin::path(&name));
+    let kept = base::snapshots(name);
+    let earlier = if kept.is_empty() { Vec::new() } else { thin::volumes()? };
+    let earlier = earlier.iter().filter(|volume| kept.contains(&volume.name)).map(thin::Thin::path);
     job.record_temporary(&vm.volumes.iter().map(path).chain(earlier).collect::<Vec<_>>())?;
 
     let began = host::now();
@@ -78,7 +83,8 @@ pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<VolumeSnaps
 
 fn of_mirror(volume: &Volume, minor: u32, path: &str) -> Result<u64> {
     let sectors: u64 = fs::read_to_string(format!("/sys/block/drbd{minor}/size"))?.trim().parse()?;
-    let (name, source) = (thin::name_of(path).unwrap_or_default(), volume.source.trim_start_matches("/dev/"));
+    let (name, source) =
+        (crate::pair::lvm::split(path).unwrap_or_default().1, volume.source.trim_start_matches("/dev/"));
     // Activate the snapshot for this boot only. Skip monitoring: the guest may be waiting, and the pool is already
     // monitored.
     let options = ["-q", "--snapshot", "--ignoreactivationskip", "--ignoremonitoring", "--permission", "r", "--name"];

@@ -1,4 +1,4 @@
-//! The thin pool: its volumes, and what its metadata says about their blocks.
+//! The thin pools: their volumes, and what their metadata says about their blocks.
 
 use std::io::BufRead;
 use std::path::Path;
@@ -10,40 +10,52 @@ use super::busy;
 use super::host::{self, RUN};
 use super::pieces::PieceSet;
 use crate::node::process::Process;
-use crate::pair::lvm::{GROUP, POOL, usage};
+use crate::pair::lvm::{self, POOL, usage};
+use crate::plan::variables::mirror;
 
 /// A thin volume.
 #[derive(Debug, Clone)]
 pub(super) struct Thin {
     pub(super) name: String,
+    pool: String,
     /// The volume's thin id in the pool, which a later volume may reuse.
     id: String,
     pub(super) uuid: String,
 }
 
-pub(crate) fn path(name: &str) -> String {
-    format!("/dev/{GROUP}/{name}")
-}
-
-pub(crate) fn name_of(path: &str) -> Option<&str> {
-    path.strip_prefix("/dev/")?.strip_prefix(GROUP)?.strip_prefix('/')
+impl Thin {
+    pub(super) fn path(&self) -> String {
+        lvm::path(&self.pool, &self.name)
+    }
 }
 
 pub(super) fn volumes() -> Result<Vec<Thin>> {
-    let text = host::run(&["lvs", "--noheadings", "-o", "lv_name,lv_uuid,thin_id", GROUP])?;
-    let volume = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [name, uuid, id] => Some(Thin { name: name.to_owned(), id: id.to_owned(), uuid: uuid.to_owned() }),
-        _ => None,
+    let text = host::run(&["lvs", "--noheadings", "-o", "vg_name,lv_name,lv_uuid,thin_id"])?;
+    let volume = |line: &str| {
+        let [group, name, uuid, id] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+        Some(Thin {
+            name: name.to_owned(),
+            pool: lvm::pool_of(group)?.to_owned(),
+            id: id.to_owned(),
+            uuid: uuid.to_owned(),
+        })
     };
     Ok(text.lines().filter_map(volume).collect())
 }
 
-/// Removes a volume, if it exists.
-pub(super) fn remove(name: &str) -> Result<()> {
+/// Removes the volume at this path, if it exists.
+pub(super) fn remove(path: &str) -> Result<()> {
     let mut attempts = 1..5;
     loop {
-        match host::run(&["lvremove", "-q", "-y", &format!("{GROUP}/{name}")]) {
-            Err(error) if error.to_string().contains("Failed to find logical volume") => return Ok(()),
+        match host::run(&["lvremove", "-q", "-y", path.trim_start_matches("/dev/")]) {
+            // The second message means that the volume's pool has been removed.
+            Err(error)
+                if ["Failed to find logical volume", "\" not found"]
+                    .iter()
+                    .any(|it| error.to_string().contains(it)) =>
+            {
+                return Ok(());
+            }
             // udev may still have the volume open.
             Err(_) if attempts.next().is_some() => std::thread::sleep(Duration::from_secs(2)),
             result => return result.map(drop),
@@ -51,14 +63,18 @@ pub(super) fn remove(name: &str) -> Result<()> {
     }
 }
 
-fn pool() -> String {
-    format!("{GROUP}-{POOL}-tpool")
+/// Returns the usage of the fullest pool that has a disk of the VM or of its test copy. A failed pool counts as empty, because
+/// trying to use it gives a better error.
+pub(super) fn percent_used(vm: &str) -> u64 {
+    let (disk, copy) = (mirror(vm), format!("verify.{vm}."));
+    let is_own = |name: &String| name.split('+').next() == Some(&disk) || name.starts_with(&copy);
+    let is_used = |pool: &String| host::names_in(&format!("/dev/{}", lvm::group(pool)), "").iter().any(is_own);
+    fullest(lvm::active_pools().into_iter().filter(is_used))
 }
 
-/// Returns the usage of the pool's data or metadata, whichever is fuller. A failed pool counts as empty, because trying
-/// to use it gives a better error.
-pub(super) fn percent_used() -> u64 {
-    usage::parse(&Process::new(["dmsetup", "status", &pool()]).output()).map_or(0, |room| room.data.max(room.metadata))
+/// Returns the usage of the fullest of these pools, in percent.
+pub(super) fn fullest(pools: impl IntoIterator<Item = String>) -> u64 {
+    usage::measure(pools).values().map(|usage| usage.fullest()).max().unwrap_or(0)
 }
 
 /// The result of comparing a volume's blocks with those of an earlier volume.
@@ -75,19 +91,22 @@ pub(super) struct Difference {
 /// Compares the first `bytes` bytes of an active volume with an earlier volume, or with itself. `thin_delta` has had
 /// bugs, so its ranges must add up to the kernel's count.
 pub(super) fn compare(earlier: &Thin, later: &Thin, bytes: u64) -> Result<Difference> {
-    let status = host::run(&["dmsetup", "status", &format!("{GROUP}-{}", later.name.replace('-', "--"))])?;
+    ensure!(earlier.pool == later.pool, "the disk has moved to another pool");
+    let group = lvm::group(&later.pool);
+    let status = host::run(&["dmsetup", "status", &format!("{group}-{}", later.name.replace('-', "--"))])?;
     let counted: u64 = status
         .split(' ')
         .nth(3)
         .and_then(|word| word.parse().ok())
         .with_context(|| format!("dmsetup says {status}"))?;
     let _alone = busy::exclusive("metadata.lock")?;
-    std::fs::write(reserved(), "")?;
+    std::fs::write(reserved(), &group)?;
+    let message = |text: &str| message(&group, text);
     // A pool can have only one metadata snapshot, and a crash may have left one behind.
     message("reserve_metadata_snap")
         .or_else(|_| message("release_metadata_snap").and_then(|()| message("reserve_metadata_snap")))?;
     let read = || {
-        let metadata = format!("/dev/mapper/{GROUP}-{POOL}_tmeta");
+        let metadata = format!("/dev/mapper/{group}-{POOL}_tmeta");
         let mut tool =
             Process::new(["thin_delta", "--metadata-snap", "--snap1", &earlier.id, "--snap2", &later.id, &metadata])
                 .start()?;
@@ -102,18 +121,19 @@ pub(super) fn compare(earlier: &Thin, later: &Thin, bytes: u64) -> Result<Differ
     Ok(found)
 }
 
-/// The path of a file that exists while hapair holds the pool's metadata snapshot.
+/// The path of a file that exists while hapair holds a pool's metadata snapshot. The file names the pool's volume group.
 fn reserved() -> String {
     format!("{RUN}/metadata.reserved")
 }
 
-fn message(text: &str) -> Result<()> {
-    host::run(&["dmsetup", "message", &pool(), "0", text]).map(drop)
+fn message(group: &str, text: &str) -> Result<()> {
+    host::run(&["dmsetup", "message", &format!("{group}-{POOL}-tpool"), "0", text]).map(drop)
 }
 
 fn release() -> Result<()> {
+    let group = std::fs::read_to_string(reserved())?;
     host::remove(Path::new(&reserved()))?;
-    message("release_metadata_snap")
+    message(&group, "release_metadata_snap")
 }
 
 /// Releases a metadata snapshot that a killed job has left, because it would pin old metadata blocks.

@@ -5,6 +5,7 @@ use anyhow::{Context as _, Result};
 use super::host::{self, ETC};
 use super::note;
 use crate::answers::Schedule;
+use crate::pair::lvm;
 use crate::pair::vm_id::{RECORD, VmId};
 
 #[derive(Debug, Clone)]
@@ -49,7 +50,10 @@ impl Vm {
         let lines = |start: &'static str| text.lines().filter_map(move |line| line.strip_prefix(start));
         let volume = |line: &str| {
             let mut words = line.split(' ');
-            let (number, source) = (words.next()?.parse().ok()?, words.next()?.to_owned());
+            let (number, source) = (words.next()?.parse().ok()?, words.next()?);
+            // While a disk moves, this node may have the disk in another pool than the settings say.
+            let moved = lvm::split(source).and_then(|(_, name)| Some(lvm::path(&lvm::locate(name)?, name)));
+            let source = moved.unwrap_or_else(|| source.to_owned());
             Some(Volume { number, source, minor: words.next().and_then(|minor| minor.parse().ok()) })
         };
         Some(Self {

@@ -82,12 +82,13 @@ pub(super) fn show(guests: &[Candidate], format: Format) -> Result<u8> {
 pub(super) fn add(
     setup: &Setup,
     name: &str,
-    Import { guest, bridges, .. }: &Import,
+    Import { guest, bridges, pool, .. }: &Import,
 ) -> Result<(String, CompanionFile)> {
     let described = imported::describe(Language::Libvirt, &guest.definition).map_err(|why| anyhow!("{name}: {why}"))?;
     let file = format!("{name}.xml");
     let own = [
         ("definition", Some(file.clone())),
+        ("pool", pool.clone()),
         ("memory", described.memory_mib.map(|mib| format!("{mib}M"))),
         ("vcpus", described.vcpus.map(|count| count.to_string())),
         ("firmware", described.uefi.then(|| "uefi".to_owned())),

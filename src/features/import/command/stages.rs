@@ -141,7 +141,11 @@ impl<'a> Stages<'a> {
     fn isolated(&self, session: &Session<'_>) -> Result<String> {
         let (answers, name, (targets, text)) =
             (&self.next.answers, isolated::name(self.name), self.volumes_and_definition(session)?);
-        let copy = |number: u32| isolated::volume(self.name, number, number < UEFI_VOLUME);
+        let vm = answers.vm(self.name).context("the VM is not in the answers")?;
+        let copy = |number: u32| match number {
+            UEFI_VOLUME.. => isolated::state(self.name, number),
+            _ => isolated::disk(self.name, number, vm.pool_of(number)),
+        };
         let copies: Vec<_> = targets.iter().map(|(number, device)| (*number, device, copy(*number))).collect();
         let isolation = Isolation {
             uuid: &uuid(&answers.cluster, &name),

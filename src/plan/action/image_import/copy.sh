@@ -107,7 +107,7 @@ else
 fi
 [ ! -e "$note.broken" ] || fail "$source can't be decompressed: it is damaged or incomplete"
 if [ -n "$resource" ]; then
-    LVM_SUPPRESS_FD_WARNINGS=1 lvchange -q --deltag hapair-empty "hapair/$backing" || fail "LVM does not remove the tag of $backing"
+    LVM_SUPPRESS_FD_WARNINGS=1 lvchange -q --deltag hapair-empty /dev/hapair*/"$backing" || fail "LVM does not remove the tag of $backing"
 else
     # A link fails if something is there; a rename would replace it.
     ln "$target.hapair-new" "$target" || fail "$target exists already"

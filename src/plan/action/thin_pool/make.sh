@@ -7,6 +7,8 @@ if vgs "$7" >/dev/null 2>&1; then
 	case $volumes in *vm-*) echo "the volume group $7 contains disks of VMs but no pool: nothing was written" >&2; exit 1 ;; esac
 	vgremove -q -ff -y "$7" || exit 1
 fi
+# A node that has a disk key encrypts every new device.
+[ ! -e /etc/hapair/disk-key.jwe ] || device=$(hapair-crypt format "$device") || exit 1
 pvcreate -q -ff -y "$device" && vgcreate -q --addtag "$8" "$7" "$device" || exit 1
 # A pool's metadata can address about 265 million chunks (15.8 TiB at 64 KiB), and the chunk size is final: leave room to double the pool.
 # DRBD discards at most 1 MiB at a time during a resync.

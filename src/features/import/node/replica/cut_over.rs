@@ -90,7 +90,7 @@ impl Replica<'_> {
         fs::write(&input, as_test_copy(&definition, vm)?)?;
         if let Some(device) = self.order.target(TPM_VOLUME) {
             // Use a copy of the TPM state: swtpm writes to its state, and could keep the mirror open.
-            let copy = isolated::volume(vm, TPM_VOLUME, false);
+            let copy = isolated::state(vm, TPM_VOLUME);
             boot::create(job, &copy, 0)?;
             fs::write(&copy, fs::read(device)?)?;
             boot::start_tpm_if_state(job, &copy)?;
