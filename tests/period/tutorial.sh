@@ -1449,6 +1449,10 @@ on 2 sh -c '[ ! -d "${1%/*}" ] || echo '\''manage_etc_hosts: false'\'' >"$1"' sh
 # skipped: only with `networks` in the answers
 
 
+# === encryption: Give the nodes the key of their encrypted disks
+# skipped: only with `encryption` in the answers
+
+
 # === partition: Find or create the partition for DRBD
 #
 # DRBD mirrors one partition of each node to the other. The partition must exist on both nodes, hold nothing that
@@ -1646,6 +1650,10 @@ unless both '/etc/init.d/o2cb status | grep -q "Checking O2CB cluster .*: Online
 wait_for both 30 '/etc/init.d/o2cb status | grep -q "Checking O2CB cluster .*: Online"'
 
 # To check that it worked: `o2cb cluster-status` says `Cluster 'ocfs2' is online` on both nodes (Ubuntu 7.10: `/etc/init.d/o2cb status` shows `Online`; its exit code does not show the state)
+
+
+# === link-encryption: Encrypt the link between the nodes
+# skipped: only with a link that has no cable of its own, or with `link_encryption: always`
 
 
 # === drbd-resource: Configure the DRBD resource and connect both sides

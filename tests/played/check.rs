@@ -343,7 +343,7 @@ fn two_releases_and_one_machine_are_refused() {
 /// The checks listed here are the only ones missing from the golden texts. Each has unit tests for passing and failing.
 #[test]
 fn the_golden_texts_show_nearly_every_check() {
-    const ELSEWHERE: [&str; 32] = [
+    const ELSEWHERE: [&str; 33] = [
         "system-disks",
         "device-name",
         "device-rename",
@@ -375,6 +375,7 @@ fn the_golden_texts_show_nearly_every_check() {
         "package-security",
         "release-unproved",
         "root-login",
+        "readable",
         "ups",
     ];
     let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/check/broken.txt")).unwrap();
