@@ -51,6 +51,8 @@ image:
     smartmontools squashfs-tools systemd systemd-sysv systemd-timesyncd libpam-systemd tzdata udev
   boot: linux-image-amd64 initramfs-tools zstd grub-efi-amd64 grub-efi-amd64-signed grub-pc-bin shim-signed
   firmware: amd64-microcode intel-microcode firmware-bnx2 firmware-bnx2x firmware-misc-nonfree firmware-qlogic firmware-realtek
+  # What the web page's consoles need: some fifty packages, which would otherwise be the longest step of an install.
+  consoles: node-xterm novnc
   # The keys under `packages` that the recommended pair needs. These packages are installed in the image.
   installed: bridge cloud_init hypervisor_kvm drbd lvm cluster fencing_ipmi images tools
   cached: grub-pc nut-client nut-server nut-snmp
