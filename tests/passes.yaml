@@ -39,6 +39,11 @@ bad-shared-block:
   date: 2027-01-02T03:37:55Z
   seconds: 787
   inputs: 2d81d8cec6e72045
+bare-console:
+  commit: f2b4dbe6
+  date: 2027-01-08T22:52:37Z
+  seconds: 7272
+  inputs: 4ec8e71bebc25403
 bare-refusals:
   commit: 5c11a007
   date: 2027-01-08T19:05:30Z
