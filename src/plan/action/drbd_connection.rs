@@ -68,12 +68,15 @@ pending=$(drbdadm -d adjust "$1" 2>/dev/null </dev/null)
 case $pending in
 *--rs-discard-granularity=*)
 	# The kernel raises this option to the pool's chunk size, or drops it if the disk can't discard. `adjust` would set it again every time.
-	own=$(drbdsetup show "$1" 2>/dev/null | grep -m 1 -o 'rs-discard-granularity[^;]*;')
-	# `dump` leaves out the size of a volume, so only the files themselves can tell whether that has changed.
-	pending=$(
-		printf '%s\n' "$pending" | grep 'resize '
-		drbdadm dump 2>/dev/null </dev/null | sed "s/rs-discard-granularity[^;]*;/$own/" | drbdadm -c - -d adjust "$1" 2>/dev/null | grep -v 'resize '
-	)
+	# The volumes may be in different pools, so a volume's options are pending only if none of the kernel's values satisfies them.
+	for own in '' $(drbdsetup show "$1" 2>/dev/null | sed -n 's/.*rs-discard-granularity[[:space:]]*\([0-9]*\).*/\1/p' | sort -u); do
+		with_own=$(drbdadm dump 2>/dev/null </dev/null | sed "s/rs-discard-granularity[^;]*;/${own:+rs-discard-granularity $own;}/" |
+			drbdadm -c - -d adjust "$1" 2>/dev/null)
+		pending=$(printf '%s\n' "$pending" | while read -r program command minor rest; do
+			case $command:$with_own in disk-options:*" disk-options $minor "*) ;; disk-options:*) continue ;; esac
+			printf '%s\n' "$program $command $minor${rest:+ $rest}"
+		done)
+	done
 	;;
 esac
 set -f
