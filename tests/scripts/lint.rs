@@ -13,14 +13,19 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "alerts": { "lab": "" },
         "cluster": "office",
         "backup": { "schedule": "daily", "at": "02:00", "keep": "--keep-last 1", "freeze": true },
-        "storage": { "resource": "r0", "shared_mount": "" },
+        "storage": { "resource": "r0", "shared_mount": "", "port": 7788 },
         "hypervisor": { "kind": "kvm" },
         "vm": { "cd_drive": "sdf", "name": "web", "media": "/var/lib/hapair-media/web" },
         "platform": { "paths": { "fence_peer": "/usr/local/sbin/hapair-fence-peer" } },
-        "node": { "name": "node1", "number": 0, "id": 1, "volume_group": "vg0", "device": "/dev/mapper/hapair_pv" },
+        "node": {
+            "name": "node1", "number": 0, "id": 1, "address": "10.0.0.1", "ssh_port": 22, "volume_group": "vg0", "device": "/dev/mapper/hapair_pv",
+        },
+        "encryption": {
+            "policy": "{}", "tpm": true, "tang": "http://192.0.2.9", "tang_host": "192.0.2.9",
+        },
         "watchdog_drivers": hapair::pair::facts::setup::WATCHDOG_DRIVERS,
         "apt_sources": hapair::pair::facts::setup::SOURCES,
-        "peer": { "name": "node2", "id": 2, "address": "10.0.0.2" },
+        "peer": { "name": "node2", "id": 2, "address": "10.0.0.2", "second_address": "", "ssh_port": 2200 },
         "drbd": { "volumes": 1000 },
         "crashes": { "per_node": 3, "period": 3600, "period_in_words": "an hour" },
         "timing": { "fast": true },
@@ -63,6 +68,8 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "system/password.tera",
         "system/boot-loader.tera",
         "system/hand-over.tera",
+        "encryption/script.tera",
+        "link/script.tera",
     ] {
         let script = templates.render(name, &values).unwrap();
         let shellcheck = duct::cmd!("shellcheck", "--severity=warning", "-").stdin_bytes(script);
