@@ -155,14 +155,19 @@ impl InactiveNode<'_> {
     /// hapair can't is still active.
     fn cause(&self, problems: &[Problem]) -> Option<Kind> {
         let offline = self.view.node(self.name).is_none_or(|node| !node.online);
-        let causes = [(Kind::NodeUnreachable, offline), (Kind::NodeOffline, true), (Kind::NodeStandby, true)];
+        let causes = [
+            (Kind::Locked, true),
+            (Kind::NodeUnreachable, offline),
+            (Kind::NodeOffline, true),
+            (Kind::NodeStandby, true),
+        ];
         let found = |kind| problems.iter().any(|one| one.kind == kind && one.node.as_deref() == Some(self.name));
         causes.into_iter().find(|(kind, counts)| *counts && found(*kind)).map(|(kind, _)| kind)
     }
 
     fn explains(&self, cause: Kind, problem: &Problem) -> bool {
         let on = |node: &str| problem.node.as_deref() == Some(node);
-        let storage = cause == Kind::NodeUnreachable || cluster_runs_storage(self.answers);
+        let storage = matches!(cause, Kind::NodeUnreachable | Kind::Locked) || cluster_runs_storage(self.answers);
         let is_off = cause == Kind::NodeUnreachable && self.view.node(self.name).is_some_and(|node| !node.unclean);
         match problem.kind {
             Kind::NodeOffline => on(self.name),
