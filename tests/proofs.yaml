@@ -208,7 +208,7 @@ proofs:
     pair: saved
     command: FROM=cf20755c WITNESS=levels tests/lab/run install pools power-cut:1 power-on:1
     inputs: [PER_VM, VMS, BACKUP, src/command/pool, src/command/replace, steps/operations/pool*, steps/operations/vm-disk-move.yaml,
-      steps/operations/move*, steps/operations/re*_pool.sh, tests/lab/disks.sh]
+      steps/operations/move*, steps/operations/release_pool.sh, steps/operations/remove_pool.sh, tests/lab/disks.sh]
     minutes: 20
   - name: link-encryption
     part_of: [release-set]

@@ -91,7 +91,7 @@ fn a_snapshot_is_taken_where_the_vm_does_not_run() {
     assert!(plan(&again, &operation).is_err_and(|why| why.contains("already has a snapshot old, on node2")));
     assert_eq!(
         plan(&again, &VmOperation::RemoveSnapshot("old".to_owned())),
-        Ok(vec!["[2] remove hapair/web+old on node2".to_owned()])
+        Ok(vec!["[2] remove web+old on node2".to_owned()])
     );
     assert!(plan(&found(None, "node1"), &operation).is_err_and(|why| why.contains("a mirror for each VM")));
     let mut full = disk("Primary/Secondary", "");

@@ -9,6 +9,12 @@ use super::node::Node;
 fn a_job_gets_memory_by_the_pool_and_outlives_a_program_that_takes_more() {
     let node = Node::new();
     node.configure(&json!({"mount": null, "memory_grows": true}));
+    // The program finds the active pools by their folders in /dev.
+    std::fs::create_dir_all(node.path("dev/hapair")).unwrap();
+    let dev = node.path("dev").display().to_string();
+    let mounts = format!("sh -c ': >{dev}/null && mount --bind /dev/null {dev}/null && mount --rbind {dev} /dev && ");
+    let program = std::fs::read_to_string(node.path("program")).unwrap();
+    std::fs::write(node.path("program"), program.replacen("sh -c '", &mounts, 1)).unwrap();
     node.stand_in("dmsetup", &format!("echo 0 {} thin-pool 1 10/4096 1/67108864 - rw", 4_u64 << 31));
     node.stand_in("systemd-run", "echo \"$@\" >/var/lib/hapair/unit");
     node.run("start backup web 1").unwrap();
