@@ -26,16 +26,24 @@ impl LinkEncryption {
 impl Answers {
     /// The addresses and host names of the BMCs.
     pub fn bmc_hosts(&self) -> Vec<&str> {
-        let of_method = |method| match method {
-            &FencingMethod::Ipmi { ref nodes } => nodes.iter().map(|bmc| bmc.address.as_str()).collect(),
-            FencingMethod::Agent { nodes, .. } => {
-                let parameters = nodes.iter().flatten().filter(|(name, _)| ["ip", "ipaddr"].contains(&name.as_str()));
-                // Only a plain address or name can go into a packet filter's rules.
-                parameters.map(|(_, host)| host.reveal()).filter(|host| super::load::net::host(host).is_ok()).collect()
-            }
-            _ => Vec::new(),
-        };
-        self.fencing.method.individual_methods().iter().flat_map(of_method).collect()
+        self.fencing
+            .method
+            .individual_methods()
+            .iter()
+            .flat_map(|method| match method {
+                FencingMethod::Ipmi { nodes } => nodes.iter().map(|bmc| bmc.address.as_str()).collect(),
+                FencingMethod::Agent { nodes, .. } => {
+                    let parameters =
+                        nodes.iter().flatten().filter(|(name, _)| ["ip", "ipaddr"].contains(&name.as_str()));
+                    // Only a plain address or name can go into a packet filter's rules.
+                    parameters
+                        .map(|(_, host)| host.reveal())
+                        .filter(|host| super::load::net::host(host).is_ok())
+                        .collect()
+                }
+                _ => Vec::new(),
+            })
+            .collect()
     }
 
     /// The addresses that show that other machines use a network: those of the BMCs and the witness, and those at which

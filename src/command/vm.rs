@@ -120,7 +120,7 @@ fn no_cluster(why: Option<&String>) -> Failure {
 pub(crate) fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<VmState<'a>, Failure> {
     let (answers, nodes) = (&session.setup.answers, session.setup.answers.names());
     let per_vm = answers.storage.layout == Layout::DrbdPerVm;
-    let (status, pools) = ClusterStatus::quick_query(answers, &session.pair, per_vm.then(|| lvm::query()).as_ref());
+    let (status, pools) = ClusterStatus::quick_query(answers, &session.pair, per_vm.then(lvm::query).as_ref());
     for at in At::BOTH.into_iter().filter(|at| session.absent != Some(*at)) {
         status.nodes[at].as_ref().map_err(|lost| unreachable(nodes[at], lost))?;
     }

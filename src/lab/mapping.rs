@@ -169,7 +169,9 @@ pub fn adapt_answers(mut answers: Answers, ground: &LabEnvironment) -> (Answers,
     for vm in &mut answers.vms {
         shrink_vm(vm, &mut change);
         if let VmSource::Made { disks, .. } = &mut vm.source {
-            disks.iter_mut().for_each(|disk| disk.pool = None);
+            for disk in disks {
+                disk.pool = None;
+            }
         }
         connect(vm, numbers.next(), &mut change);
     }

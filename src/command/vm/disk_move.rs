@@ -38,7 +38,9 @@ fn copy(setup: &Setup, command: &str, vm: &str, number: u32, pool: &str, options
     let turns = query(&session, vm)?.move_disk(number - 1, pool).map_err(|it| refused(None, it.what, &it.next))?;
     let mut operation = Operation::load(setup, &turns[0])?;
     let mut second = Operation::load(setup, &turns[1])?.plan.steps;
-    second.iter_mut().for_each(|it| it.step.id.push_str("-peer"));
+    for it in &mut second {
+        it.step.id.push_str("-peer");
+    }
     operation.plan.steps.extend(second);
     operation.preview = Some(format!(
         "{vm} keeps running. While each node copies disk {number} from its peer, the disk has only one current copy: if that peer fails, \

@@ -33,7 +33,9 @@ const TOO_FULL: u8 = 75;
 /// One run of the timer. `load` reads the pair's answers. Fails on a machine that is not a node.
 pub fn run(is_first_node: bool, load: impl FnOnce() -> Result<Setup>, options: &Options<'_>) -> Result<u8> {
     let mut due: BTreeMap<String, SnapshotSchedule> = serde_json::from_slice(&fs::read(SCHEDULES).context(SCHEDULES)?)?;
-    lvm::active_pools().iter().for_each(|pool| make_room(pool));
+    for pool in lvm::active_pools() {
+        make_room(&pool);
+    }
     let now = jiff::Zoned::now().datetime();
     let note = |schedule: &SnapshotSchedule| format!("{} {}", label(schedule.every, now), schedule.keep);
     due.retain(|vm, schedule| fs::read_to_string(format!("{DONE}/{vm}")).ok() != Some(note(schedule)));

@@ -158,7 +158,7 @@ pub(super) fn after_install(setup: &Setup) -> Result<()> {
         (Ok(true) | Err(_), _) => {}
         (Ok(false), Some(file)) => hand_out_and_test(&pair, Some(&file))?,
         (Ok(false), None) => {
-            print_message("Get the recovery key of the encrypted disks now: hapair encryption recovery-key")
+            print_message("Get the recovery key of the encrypted disks now: hapair encryption recovery-key");
         }
     }
     Ok(())
