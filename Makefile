@@ -30,7 +30,7 @@
 # make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic
 # make bench-dozen   one of those: adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
 # make bench-bare    one of those: from power-on to an installed system, with hapair's image and with debootstrap and apt (40 minutes emulated)
-# make bare NAME=a   a proof of tests/bare, on two QEMU servers with blank disks: console, unattended, refusals or replace (up to an hour emulated)
+# make bare NAME=a   a proof of tests/bare, on two QEMU servers with blank disks: console, unattended, encrypted, refusals or replace (up to an hour emulated)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
 #                    TARGET=check|tests|test|rehearse|try-install

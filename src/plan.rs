@@ -236,6 +236,9 @@ fn skip_reason(step: &Step, choices: &Choices) -> String {
     if step.when.contains_key("link_encryption") {
         return format!("{ONLY_WITH} a link that has no cable of its own, or with `link_encryption: always`");
     }
+    if step.when.contains_key("encrypted_system") {
+        return format!("{ONLY_WITH} `encryption` and `system_disks` in the answers");
+    }
     if let Some(section) = ["fix", "encryption", "system_disks", "interfaces", "networks", "web"]
         .into_iter()
         .chain(crate::features::sections().filter(|section| section.changes_alone).map(|section| section.key))

@@ -4,7 +4,8 @@ section: Disc partition
 why: |
   Each system disk gets a boot partition and a root partition. On a node without a separate `device`, a third partition
   takes the rest and stores the VMs. With two disks, each pair of partitions becomes a RAID 1, so that either disk can
-  boot the node alone. The step runs only on a server that was booted from hapair's image.
+  boot the node alone. With `encryption`, the root partition is encrypted, and a fourth partition holds /boot. The step
+  runs only on a server that was booted from hapair's image.
 tutorial: |
   "partition the disc in three partitions": root, swap and the partition for DRBD. hapair creates no swap, because a node
   that swaps misses the cluster's deadlines. The partition for DRBD is the third one here too.
@@ -16,6 +17,20 @@ verify: "`lsblk -o NAME,SIZE,FSTYPE,PARTLABEL` shows the partitions; with two di
 when: { system_disks: set }
 takes: a few seconds
 actions:
+  # The disk key must exist before the root file system. The step `encryption` describes these actions.
+  - command:
+      title: check that the node has a TPM
+      run: ["false"]
+      unless: [sh, -c, '[ -c /dev/tpmrm0 ] || { echo "this node has no TPM 2.0: turn it on in the firmware, or use unlock: tang" >&2; exit 121; }']
+    when: { live: "true", unlock_by_tpm: set }
+  - tang-server: {}
+    when: { live: "true", tang_on_witness: set }
+  - file: { path: /usr/local/sbin/hapair-crypt, template: encryption/script.tera, mode: "0755" }
+    when: &encrypted { live: "true", encryption: set }
+  - disk-key: { stage: offer }
+    when: *encrypted
+  - disk-key: { stage: copy }
+    when: *encrypted
   - system-disks:
       disks: "{{ system.disks }}"
       erase: "{{ system.erase }}"

@@ -18,4 +18,6 @@ actions:
   - system-script: { title: copy Debian to the disks, template: system/copy.tera }
   - system-script: { title: "configure the system as {{ node.name }}", template: system/configure.tera }
   - system-script: { title: set root's password, template: system/password.tera, secret: "{{ system.root_password_hash }}" }
+  - system-script: { title: let the system unlock its disk at boot, template: system/unlock.tera }
+    when: { encryption: set }
   - system-script: { title: install the boot loader, template: system/loader.tera }

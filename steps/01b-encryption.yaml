@@ -77,7 +77,7 @@ actions:
         - -c
         - |
           [ -e /etc/hapair/disk-key.jwe ] || exit 0
-          lsblk -nro FSTYPE,LABEL | grep -qxF "crypto_LUKS hapair:$1" || exit 1
+          lsblk -nro FSTYPE,LABEL | grep -qxE "crypto_LUKS hapair(-system)?:$1" || exit 1
           echo "the pools are encrypted, and hapair does not decrypt them: put the section encryption back into the answers" >&2
           exit 121
         - sh

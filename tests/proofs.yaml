@@ -740,6 +740,14 @@ proofs:
     command: make bare NAME=console
     inputs: [IMAGE, WIZARD, src/run/continuation]
     minutes: 45
+  - name: bare-encrypted
+    part_of: [release-set]
+    claim: servers with software TPMs get encrypted systems, pools and link, and their disks show neither the guest's records nor a password;
+      both unlock by themselves after a power failure; with a cleared TPM and Tang down, the recovery key brings a server back
+    pair: bare
+    command: make bare NAME=encrypted
+    inputs: [IMAGE, src/features/encryption, steps/01b*, steps/06a*, steps/17j*, templates/encryption, templates/link]
+    minutes: 60
   - name: bare-refusals
     claim: two servers that claim one node, a disk with data, the stick, a small disk, a wrong or used code and a network card without firmware are
       refused with their cause, and no disk changes

@@ -200,6 +200,7 @@ mod tests {
                 "watchdog",
                 "encryption",
                 "link-encryption",
+                "system-unlock",
                 "witness",
                 "alerts",
                 "backups",

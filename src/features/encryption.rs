@@ -9,6 +9,7 @@ mod command;
 mod fields;
 mod recovery_key;
 mod status;
+mod system;
 mod wizard;
 
 use super::{Feature, Section};
@@ -22,9 +23,10 @@ pub(super) static HOOKS: Feature = Feature {
         fields: fields::FIELDS,
         listed_before: "link_encryption",
         is_set: |answers| answers.encryption.is_some(),
-        variables: |answers, _| answers::variables(answers),
+        variables: answers::variables,
         conditions: &[
             ("unlock_by_tpm", |answers| answers.encryption.as_ref().is_some_and(|it| it.unlock.uses_tpm())),
+            ("encrypted_system", |answers| answers.encryption.is_some() && answers.system.is_some()),
             ("tang_on_witness", |answers| answers.encryption.as_ref().is_some_and(answers::Encryption::uses_witness)),
         ],
         step: "encryption",
@@ -35,7 +37,7 @@ pub(super) static HOOKS: Feature = Feature {
     }),
     question: wizard::question,
     warnings: check::warnings,
-    after_install: recovery_key::after_install,
+    after_install: |setup| system::note_host_keys(setup).and_then(|()| recovery_key::after_install(setup)),
     status_reads: status::reads,
     add_problems: status::add_problems,
     report: status::report,

@@ -118,7 +118,8 @@ impl Banner {
     }
 }
 
-fn ssh(target: &Target, options: &[&str], command: &str) -> Vec<String> {
+/// The words of an ssh command that uses none of hapair's shared connections.
+pub(crate) fn ssh(target: &Target, options: &[&str], command: &str) -> Vec<String> {
     let mut words = vec!["ssh".to_owned()];
     let timeout = format!("ConnectTimeout={}", target.connect_timeout.as_secs());
     for option in options.iter().chain(&["ControlPath=none", "LogLevel=INFO", &timeout]) {

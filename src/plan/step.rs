@@ -201,6 +201,7 @@ mod tests {
                 "move-proof",
                 "ups",
                 "web",
+                "system-unlock",
                 "verify"
             ]
         );

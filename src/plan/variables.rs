@@ -280,6 +280,7 @@ impl VariableSource<'_> {
                 ("initial_sync", choice_name(answers.storage.initial_sync)),
                 ("ssh_port", if self.found.ssh_ports == [None; 2] { "usual" } else { "other" }.to_owned()),
                 ("networks", presence(!answers.networks.is_empty() || !answers.bonds.is_empty(), false)),
+                ("live", (!self.found.live.is_empty()).to_string()),
                 ("system_disks", presence(answers.system.is_some(), false)),
                 ("fix", presence(!answers.fix.is_empty(), false)),
                 ("interfaces", presence(answers.nodes.iter().any(|node| !node.interfaces.is_empty()), false)),

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Right before a node with encrypted disks reboots. A node that can't unlock them would stay out of the cluster.
 
-check() { [ ! -e /etc/hapair/disk-key.jwe ] || hapair-crypt key >/dev/null 2>&1; }
+check() { [ ! -e /etc/hapair/disk-key.jwe ] || hapair-crypt test >/dev/null 2>&1; }
 
 apply() {
 	hapair-crypt test && return

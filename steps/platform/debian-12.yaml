@@ -53,9 +53,11 @@ image:
   firmware: amd64-microcode intel-microcode firmware-bnx2 firmware-bnx2x firmware-misc-nonfree firmware-qlogic firmware-realtek
   # What the web page's consoles need: some fifty packages, which would otherwise be the longest step of an install.
   consoles: node-xterm novnc
+  # The live system needs these to encrypt the system disks.
+  encryption: cryptsetup-bin clevis clevis-luks clevis-tpm2
   # The keys under `packages` that the recommended pair needs. These packages are installed in the image.
   installed: bridge cloud_init hypervisor_kvm drbd lvm cluster fencing_ipmi images tools
-  cached: grub-pc nut-client nut-server nut-snmp
+  cached: grub-pc cryptsetup-initramfs clevis-initramfs dropbear-initramfs nut-client nut-server nut-snmp
 
 # Programs that fence agents call, each with its package: fence-agents recommends some of them and omits the rest.
 programs:

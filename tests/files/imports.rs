@@ -18,7 +18,7 @@ const LAYERS: [&str; 13] =
 /// `src/features.rs`. A new feature adds itself to the files of `answers` at most.
 const SHARED: &[(&str, &[&str])] = &[
     ("answers", &["alerts", "backup", "encryption", "ups", "witness"]),
-    ("answers::load::build", &["witness"]),
+    ("answers::load::build", &["encryption", "witness"]),
     ("command::quorum", &["witness"]),
     ("command::script", &["witness"]),
     ("diagnosis::status::loss", &["witness"]),

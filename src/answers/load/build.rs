@@ -7,6 +7,7 @@ use crate::answers::{
     Answers, FencingMethod, HypervisorKind, LinkEncryption, bonds, devices, disk_policy, edit, ids, nodes, pools,
     provisioning, system,
 };
+use crate::features::encryption::answers as encryption;
 use crate::features::witness::answers as witness;
 
 /// The platform whose cluster runs Heartbeat 2.
@@ -125,8 +126,9 @@ impl Reader<'_> {
         for (path, message) in of_vms.into_iter().flat_map(|conflicts| conflicts(&answers)) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);
         }
-        for (path, message) in
-            [nodes::conflicts, system::conflicts, bonds::conflicts].into_iter().flat_map(|it| it(&answers))
+        for (path, message) in [nodes::conflicts, system::conflicts, bonds::conflicts, encryption::conflicts]
+            .into_iter()
+            .flat_map(|it| it(&answers))
         {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("nodes"), |value| value.at), path, message);
         }

@@ -1,16 +1,22 @@
 //! The section `encryption`: how the nodes unlock their pools.
 
+use std::net::Ipv4Addr;
+
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::fields::{UNLOCK, WITNESS, host, tang, thumbprint};
+use crate::answers::load::net;
 use crate::answers::load::read::{Reader, Section};
 use crate::answers::written::File;
-use crate::answers::{Answers, Layout};
+use crate::answers::{Answers, Connection, Layout, StaticAddress};
+use crate::node::At;
 
 /// Tang's port on the witness. Debian's default, 80, may belong to a web server.
 pub(super) const WITNESS_PORT: u16 = 7500;
+/// The SSH port of a node whose system disk is locked. Its host key differs from the node's own, because anybody can read /boot.
+pub(super) const UNLOCK_PORT: u16 = 2222;
 
 /// What a node needs to unseal its disk key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
@@ -101,13 +107,42 @@ impl Encryption {
     }
 }
 
-/// The variable `encryption`. Its fields are empty without the section, because a step that removes the feature needs them too.
-pub(super) fn variables(answers: &Answers) -> Value {
-    let own = answers.encryption.as_ref();
-    let url = match (own.and_then(|it| it.tang.as_deref()), &answers.witness) {
+/// The URL of the Tang server; empty if the nodes use none.
+pub(super) fn tang_url(answers: &Answers) -> String {
+    match (answers.encryption.as_ref().and_then(|it| it.tang.as_deref()), &answers.witness) {
         (Some(WITNESS), Some(witness)) => format!("http://{}:{WITNESS_PORT}", witness.address),
         (url, _) => url.unwrap_or_default().to_owned(),
+    }
+}
+
+/// The only network interface that a node uses while its system disk is locked: the one that leads to the Tang server, or else the
+/// one at which hapair logs in. `None` for a node whose system hapair has not installed.
+pub(super) fn boot_interface(answers: &Answers, at: At) -> Option<&StaticAddress> {
+    let (node, url) = (&answers.nodes[at], tang_url(answers));
+    let tang: Option<Ipv4Addr> = host(&url).and_then(|host| host.parse().ok());
+    let rank = |it: &&StaticAddress| {
+        let is_login = matches!(&node.ssh, Connection::Ssh { host, .. } if *host == it.address.to_string());
+        let reaches = |tang| (net::is_within(tang, (it.address, it.prefix)), it.gateway.is_some());
+        (tang.map(reaches), is_login, it.gateway.is_some(), it.address != node.address)
     };
+    node.interfaces.iter().filter(|_| !node.system_disks.is_empty()).max_by_key(rank)
+}
+
+/// Finds what keeps an encrypted system from unlocking. Returns the key path and message of each.
+pub(crate) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
+    let url = tang_url(answers);
+    let name = host(&url).filter(|host| answers.system.is_some() && host.parse::<Ipv4Addr>().is_err());
+    let why = |name| {
+        format!(
+            "a node with `system_disks` needs Tang before it can look up the name {name}; give the server's IP address"
+        )
+    };
+    name.map(|name| ("encryption.tang".to_owned(), why(name))).into_iter().collect()
+}
+
+/// The variable `encryption`. Its fields are empty without the section, because steps that work without the feature need them too.
+pub(super) fn variables(answers: &Answers, at: At) -> Value {
+    let (own, url) = (answers.encryption.as_ref(), tang_url(answers));
     // The TPM is not tied to boot measurements. With an unsigned initramfs they would protect nothing, and a firmware update would
     // lock the node.
     let has_tpm = own.is_some_and(|it| it.unlock.uses_tpm());
@@ -122,7 +157,20 @@ pub(super) fn variables(answers: &Answers) -> Value {
         }
     }
     let policy = json!({"t": u8::from(has_tpm) + u8::from(!url.is_empty()), "pins": pins});
-    json!({"policy": policy.to_string(), "tpm": has_tpm, "tang": url, "tang_host": host(&url).unwrap_or_default()})
+    // The format of the kernel's `ip=` parameter.
+    let boot_network = boot_interface(answers, at).map(|it| {
+        let mask = Ipv4Addr::from(u32::MAX.checked_shl(32 - u32::from(it.prefix)).unwrap_or(0));
+        let gateway = it.gateway.map(|gateway| gateway.to_string()).unwrap_or_default();
+        format!("{}::{gateway}:{mask}::{}:off", it.address, it.interface)
+    });
+    json!({
+        "policy": own.map(|_| policy.to_string()).unwrap_or_default(),
+        "tpm": has_tpm,
+        "tang": url,
+        "tang_host": host(&url).unwrap_or_default(),
+        "boot_network": boot_network.unwrap_or_else(|| "off".to_owned()),
+        "unlock_port": UNLOCK_PORT,
+    })
 }
 
 #[cfg(test)]
@@ -148,7 +196,8 @@ mod tests {
     #[test]
     fn both_means_that_a_node_needs_the_tpm_and_the_server() {
         let policy = |more| {
-            serde_json::from_str::<Value>(variables(&read(more).expect(more))["policy"].as_str().unwrap()).unwrap()
+            serde_json::from_str::<Value>(variables(&read(more).expect(more), At::First)["policy"].as_str().unwrap())
+                .unwrap()
         };
         assert_eq!(policy("encryption: { unlock: tpm }"), json!({"t": 1, "pins": {"tpm2": {}}}));
         assert_eq!(

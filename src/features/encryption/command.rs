@@ -92,7 +92,7 @@ fn set_up_keys(next: &Setup, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::begin(next, COMMAND, options)?;
     let (session, _) = runner.survey()?;
     let (mut plan, _) = runner.install_plan(&session)?;
-    plan.steps.retain(|it| it.step.id == "encryption");
+    plan.steps.retain(|it| ["encryption", "system-unlock"].contains(&it.step.id.as_str()));
     let consent = Consent::cluster(
         next,
         "Each node encrypts its pools in place, and overwrites every plain block; that takes about as long as reading and writing the whole \

@@ -9,8 +9,8 @@ use anyhow::{Context as _, Result, ensure};
 use console::Term;
 use dialoguer::Password;
 
-use super::SCRIPT;
 use super::status::NodeEncryption;
+use super::{SCRIPT, system};
 use crate::answers::Secret;
 use crate::command::operation::sequence::set_mark;
 use crate::command::operation::{Options, Runner, node_named};
@@ -211,7 +211,11 @@ pub(super) fn unlock(setup: &Setup, name: &str, source: &KeySource, dry_run: boo
         print_message(&format!("{name} would unlock its disks with the recovery key."));
         return Ok(exit::DONE);
     }
-    let (key, pair) = (source.read()?, setup.connect_available(true)?);
+    let key = source.read()?;
+    if let Some(address) = system::waiting_at(&setup.answers, at) {
+        system::unlock(setup, at, address, &key)?;
+    }
+    let pair = setup.connect_available(true)?;
     let obstacle = call(pair.at(at), &with_key("unlock-with", &key), "check the key, and try again")?;
     print_message(&match obstacle.trim() {
         "" => format!("{name} is unlocked, and will unlock by itself after a reboot."),

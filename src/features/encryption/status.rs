@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::json;
 
-use super::SCRIPT;
+use super::{SCRIPT, system};
 use crate::answers::Answers;
 use crate::diagnosis::status::CheckContext;
 use crate::diagnosis::status::node::NodeStatus;
@@ -68,20 +68,27 @@ pub(super) fn reads(answers: &Answers, _at: At) -> Reads {
 
 pub(super) fn add_problems(seen: CheckContext<'_>, found: &mut Vec<Problem>) {
     let nodes: Vec<_> = seen.reached().filter_map(|(name, node)| Some((name, NodeEncryption::of(node)?))).collect();
-    for (name, node) in &nodes {
-        let unlock = |problem: Problem| {
-            problem.hapair(&format!("encryption unlock {name}"), "none: it asks for the recovery key")
-        };
-        if let Some(cause) = &node.locked {
+    let unlock = |name: &str, problem: Problem| {
+        problem.hapair(&format!("encryption unlock {name}"), "none: it asks for the recovery key")
+    };
+    for at in At::BOTH {
+        let (name, own) = (seen.names[at], seen.node(at).and_then(NodeEncryption::of));
+        // A node with a locked system disk can't be logged in to.
+        let is_waiting = seen.node(at).is_none() && system::waiting_at(seen.answers, at).is_some();
+        if let Some(cause) = own.and_then(|it| it.locked).or_else(|| is_waiting.then(|| system::cause(seen.answers))) {
             // The node's missing pools, mirrors and cluster follow from the lock, and their remedies would mislead.
             found.retain(|problem| problem.node.as_deref() != Some(name));
-            let what = format!(
-                "{name} can't unlock its disks, and stays out of the cluster: {cause}. It tries again every few seconds"
-            );
-            found.insert(0, unlock(Problem::new(Kind::Locked, Some(name), what)));
-        } else if let Some(cause) = &node.would_not_unlock {
+            let what = format!("{name} can't unlock its disks, and stays out of the cluster: {cause}. It keeps trying");
+            found.insert(0, unlock(name, Problem::new(Kind::Locked, Some(name), what)));
+        }
+    }
+    for (name, node) in &nodes {
+        if let Some(cause) = node.would_not_unlock.as_ref().filter(|_| node.locked.is_none()) {
             let what = format!("{name} would not unlock its disks after a reboot: {cause}");
-            found.push(unlock(Problem::new(Kind::WouldNotUnlock, Some(name), what).safe(name, "hapair-crypt test")));
+            found.push(unlock(
+                name,
+                Problem::new(Kind::WouldNotUnlock, Some(name), what).safe(name, "hapair-crypt test"),
+            ));
         }
         if !node.plain.is_empty() {
             let what = format!("{} on {name} is part of a pool, and is not encrypted", node.plain.join(", "));

@@ -42,7 +42,8 @@ impl Packages {
             return Err(refused(None, what, "choose a release of Debian with --platform").into());
         };
         let words = |key: &str| image.get(key).into_iter().flat_map(|names| names.split_whitespace());
-        let mut installed: Vec<&str> = ["server", "boot", "firmware", "consoles"].into_iter().flat_map(words).collect();
+        let mut installed: Vec<&str> =
+            ["server", "boot", "firmware", "consoles", "encryption"].into_iter().flat_map(words).collect();
         installed.extend(platform.packages(&words("installed").collect::<Vec<_>>()));
         // mtools fills the image's EFI partition.
         installed.extend(more.iter().map(String::as_str).chain(["mtools"]));

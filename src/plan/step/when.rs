@@ -59,6 +59,7 @@ const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("cd", &["true", "false"]),
     ("media", &["true", "false"]),
     ("tpm", &["true", "false"]),
+    ("live", &["true", "false"]),
     ("system_disks", &["none", "set"]),
     ("fix", &["none", "set"]),
     ("fix_sources", &["none", "set"]),
