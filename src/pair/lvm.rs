@@ -38,10 +38,11 @@ pub fn pool_of(group: &str) -> Option<&str> {
     }
 }
 
-/// Runs on a node: the pools that are active there.
+/// Runs on a node: the pools that are active there, including those without volumes.
 pub fn active_pools() -> Vec<String> {
-    let folders = std::fs::read_dir("/dev").into_iter().flatten().flatten();
-    folders.filter_map(|folder| Some(pool_of(folder.file_name().to_str()?)?.to_owned())).collect()
+    let devices = std::fs::read_dir("/dev/mapper").into_iter().flatten().flatten();
+    let pool = |name: &str| Some(pool_of(name.strip_suffix("-pool_tdata")?)?.to_owned());
+    devices.filter_map(|device| pool(device.file_name().to_str()?)).collect()
 }
 
 /// The device of an active volume.

@@ -104,7 +104,10 @@ pub(crate) fn activate(machine: &mut Machine) -> Result<()> {
     if lvm.has_failed {
         return Ok(());
     }
-    lvm.groups.keys().try_for_each(|group| fs::create_dir_all(machine.path(&format!("/dev/{group}"))))?;
+    for group in lvm.groups.keys() {
+        fs::create_dir_all(machine.path(&format!("/dev/{group}")))?;
+        machine.write(&format!("/dev/mapper/{group}-pool_tdata"), "")?;
+    }
     for name in lvm.volumes.keys() {
         // The volume may be active already.
         let _ = fs::hard_link(file(machine, name), machine.path(&format!("/dev/{}", lvm.full_name(name))));
@@ -200,6 +203,7 @@ fn change_group(machine: &mut Machine, program: &str, options: &Options<'_>, gro
             lvm.volumes.retain(|_, volume| volume.group != group);
             lvm.disks.values_mut().for_each(|member| drop(member.take_if(|(own, _)| own == group)));
             fs::remove_dir_all(machine.path(&format!("/dev/{group}")))?;
+            machine.remove(&format!("/dev/mapper/{group}-pool_tdata"));
         }
         ("vgchange", _) if options.has("--setautoactivation") => {
             lvm.groups.get_mut(group).unwrap().is_manual = options.get("--setautoactivation") == Some("n");

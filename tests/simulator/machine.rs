@@ -116,7 +116,7 @@ impl Machine {
     pub(crate) fn replace(&mut self, image: &Path, node: usize) -> Result<()> {
         shell(
             &self.folder,
-            &format!("umount -l root; rm -rf disk/* dev/hapair dev/volumes\n{MOUNT}"),
+            &format!("umount -l root; rm -rf disk/* dev/hapair dev/mapper dev/volumes\n{MOUNT}"),
             &[image.to_str().unwrap()],
         )?;
         self.disks = Disks::default();
@@ -296,7 +296,7 @@ pub(crate) fn boot(world: &mut World, node: usize) -> Result<()> {
     let mut init = Command::new("nsenter");
     init.arg(format!("--net=/run/netns/{}", node + 1))
         .args(["unshare", "--mount", "--pid", "--uts", "--fork", "sh", "-ec"]);
-    init.arg(format!("rm -rf run/* sys/* dev/shm/* dev/hapair/* dev/hapair_* dev/drbd*\n{INIT}")).args([
+    init.arg(format!("rm -rf run/* sys/* dev/shm/* dev/hapair/* dev/hapair_* dev/mapper dev/drbd*\n{INIT}")).args([
         "sh",
         "root",
         NAMES[node],

@@ -9,8 +9,8 @@ use super::node::Node;
 fn a_job_gets_memory_by_the_pool_and_outlives_a_program_that_takes_more() {
     let node = Node::new();
     node.configure(&json!({"mount": null, "memory_grows": true}));
-    // The program finds the active pools by their folders in /dev.
-    std::fs::create_dir_all(node.path("dev/hapair")).unwrap();
+    // The program finds the active pools by their devices.
+    std::fs::create_dir_all(node.path("dev/mapper/hapair-pool_tdata")).unwrap();
     let dev = node.path("dev").display().to_string();
     let mounts = format!("sh -c ': >{dev}/null && mount --bind /dev/null {dev}/null && mount --rbind {dev} /dev && ");
     let program = std::fs::read_to_string(node.path("program")).unwrap();
