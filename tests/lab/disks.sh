@@ -1,12 +1,13 @@
 # shellcheck shell=sh disable=SC2016,SC2034,SC2154
 # For the scenarios about pools and encryption: further disks, a guest that writes meanwhile, and searches for its records.
 
-# add_disk NAME MIB: gives both nodes an empty disk /dev/mapper/NAME, which lies in a file and survives a reboot.
+# add_disk NAME MIB: gives both nodes an empty disk /dev/mapper/NAME, which lies in a file and survives a reboot. The disk starts at
+# an offset, because LVM would otherwise find it a second time on the loop device.
 add_disk() {
 	for node in 1 2; do
 		on $node "set -e; [ ! -e /dev/mapper/$1 ] || exit 0
-			truncate -s $2M /var/$1.disk
-			printf '%s\n' '#!/bin/sh' 'dmsetup create $1 --table \"0 $(($2 * 2048)) linear \$(losetup -f --show /var/$1.disk) 0\"' >/var/$1.sh
+			truncate -s $(($2 + 1))M /var/$1.disk
+			printf '%s\n' '#!/bin/sh' 'dmsetup create $1 --table \"0 $(($2 * 2048)) linear \$(losetup -f --show /var/$1.disk) 2048\"' >/var/$1.sh
 			printf '%s\n' '[Unit]' 'Before=hapair-unlock.service hapair-drbd.service' '[Service]' Type=oneshot RemainAfterExit=yes \
 				'ExecStart=/bin/sh /var/$1.sh' '[Install]' WantedBy=multi-user.target >/etc/systemd/system/disk-$1.service
 			systemctl enable --quiet --now disk-$1; sync"
