@@ -2368,6 +2368,10 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 # skipped: only with `web` in the answers
 
 
+# === system-unlock: Let the recovery key unlock the system disk over SSH
+# skipped: only with `encryption` and `system_disks` in the answers
+
+
 # === verify: Check the whole stack
 #
 # Each step has checked its own part. This step checks the current state of the whole pair, from both nodes: DRBD
