@@ -135,7 +135,7 @@ fn a_proof_is_left_out_only_for_the_cluster_that_is_named() {
 fn steps_and_explain_need_no_answers() {
     let rig = Rig::new();
     let (code, out, _) = rig.hapair(&["steps"]);
-    assert_eq!((code, out.lines().count()), (0, 39));
+    assert_eq!((code, out.lines().count()), (0, 40));
     let (code, out, _) = rig.hapair(&["explain", "drbd-sync"]);
     assert_eq!(code, 0);
     assert!(out.contains("tutorial") && out.contains("Needs: drbd-resource"), "{out}");
