@@ -171,6 +171,9 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                 RecoverCommand::Retry { resource } => {
                     args.operate(&target, None, |how| command::recover::retry::run(&setup, &resource, how))
                 }
+                RecoverCommand::Dismiss { vm } => {
+                    args.operate(&target, None, |how| command::recover::dismiss::run(&setup, &vm, how))
+                }
                 RecoverCommand::Copies { vm, keep, confirm } => {
                     let run = |how: &Options<'_>| features::copies::command::run(&setup, vm.as_deref(), &keep, how);
                     args.operate(&target, confirm, run)
@@ -244,6 +247,12 @@ fn config(args: &OperationArgs, global_options: &GlobalOptions, order: ConfigCom
         }
         ConfigCommand::History => config::history(&target.load_as_written()?, args.format),
         ConfigCommand::Export { file } => config::export(&target.load_as_written()?, &file, args.dry_run),
+        ConfigCommand::Set { settings, stdin, ignore, confirm } => {
+            may_ignore(&ignore)?;
+            let settings = config::set::read(&settings, stdin)?;
+            let setup = Setup { ignore, ..target.open(Secrets::Resolve, Purpose::Follow)? };
+            args.operate(&target, confirm, |how| config::set(&setup, &settings, how))
+        }
         ConfigCommand::Edit { ignore, confirm } => {
             may_ignore(&ignore)?;
             let setup = Setup { ignore, ..target.open(Secrets::Resolve, Purpose::Follow)? };

@@ -1,22 +1,30 @@
 //! `hapair web`: the web interface. The pages show the result of `status`, and the buttons run hapair's own commands.
 
+mod account;
 mod api;
 mod app;
 mod assets;
 mod audit;
+mod backup_files;
 mod broker;
 mod buttons;
 mod call;
 mod console;
+mod details;
+mod dialog;
+mod errors;
+mod field;
 mod forms;
 mod front;
 mod graphs;
 mod guard;
 mod history;
 mod login;
+mod machines;
 mod operations;
 mod pages;
 mod poller;
+mod resources;
 mod roles;
 mod routes;
 mod runs;

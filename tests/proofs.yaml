@@ -450,14 +450,22 @@ proofs:
     minutes: 9
   - name: web-api
     claim: on the simulated pair, schemathesis finds no deviation of the API from its OpenAPI description; only a user with the operator role can
-      start operations
+      start operations; a client that is generated from the description manages a VM from its creation to its removal
     pair: none
     command: |
       python3 -m venv target/tools/schemathesis
-      target/tools/schemathesis/bin/pip -q install 'schemathesis==4.*'
-      cargo test --offline --test program -- --ignored --nocapture the_api_keeps
+      target/tools/schemathesis/bin/pip -q install 'schemathesis==4.*' openapi-python-client
+      cargo test --offline --test program -- --ignored --nocapture the_api_keeps a_generated_client
     inputs: [src/web, src/cli, tests/program/web]
     minutes: 3
+  - name: web-routine
+    claim: on the simulated pair, an administrator's routine work is done in Chromium at 400 pixels by clicking, and at 1300 pixels by keyboard alone
+    pair: none
+    command: |
+      WIDTH=400 cargo test --offline --test program -- web::routine web::accounts
+      KEYBOARD=1 cargo test --offline --test program -- web::routine web::accounts
+    inputs: [src/web, src/features/users, tests/program/web]
+    minutes: 8
   - name: web-daily
     claim: in Chromium, the web page manages devices, restarts, clones and CDs, and provides the History and the report
     pair: saved

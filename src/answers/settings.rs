@@ -64,7 +64,8 @@ impl Setting {
         Some(self.written.split_once("://")?.1.split_once('?')?.1)
     }
 
-    pub(super) fn shown(&self) -> String {
+    /// The value with any secret masked.
+    pub fn shown(&self) -> String {
         match self.query().and_then(|query| self.written.strip_suffix(query)) {
             _ if self.is_secret => MASK.to_owned(),
             Some(url) => format!("{url}{MASK}"),

@@ -27,6 +27,23 @@ pub enum ConfigCommand {
         #[arg(long, value_name = "CLUSTER")]
         confirm: Option<String>,
     },
+    /// Set or remove keys of the answers, and install the result
+    ///
+    /// An empty value removes a key, a section or an item of a list. Items are numbered from 0, and the next free number adds an item.
+    Set {
+        /// A key with its value, such as backup.at=03:30 or networks[0].vlan=20
+        #[arg(value_name = "KEY=VALUE", required_unless_present = "stdin")]
+        settings: Vec<String>,
+        /// Also read a KEY=VALUE from each line of standard input; use this for passwords
+        #[arg(long)]
+        stdin: bool,
+        /// Skip this preflight check; can be repeated
+        #[arg(long, value_name = "NAME")]
+        ignore: Vec<String>,
+        /// Allow the VMs to be shut down for an address change; confirm with the cluster's name
+        #[arg(long, value_name = "CLUSTER")]
+        confirm: Option<String>,
+    },
     /// List who has changed what, and when
     History,
     /// Remove replaced passwords and keys from the earlier revisions

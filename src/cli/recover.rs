@@ -12,6 +12,11 @@ pub enum RecoverCommand {
         /// Name of the resource, as `status` shows it
         resource: String,
     },
+    /// Dismiss the report that a VM had to be forced off
+    Dismiss {
+        /// Name of the VM
+        vm: String,
+    },
     /// Repair the blocks in which the two copies of a mirror differ
     ///
     /// Writes one node's version of the differing blocks to both copies, even if a resync has overwritten that version

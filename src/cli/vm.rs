@@ -164,8 +164,8 @@ pub struct NewVm {
     #[arg(long, requires = "from")]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     other_files: bool,
-    /// An installer CD: a local file or NODE:/path; repeat the option to add a driver CD
-    #[arg(long, value_name = "FILE", conflicts_with = "config")]
+    /// An installer CD: a local file, NODE:/path, or a URL; repeat the option to add a driver CD
+    #[arg(long, value_name = "FILE|URL", conflicts_with = "config")]
     #[serde(skip)]
     iso: Vec<String>,
     /// Size of the disk, such as 20G [default: the size of the image; 20G for an installer; else 1G]
@@ -259,8 +259,8 @@ pub struct Keys {
 #[derive(Debug, Clone, Default, Args, Serialize)]
 #[command(next_help_heading = "Cloud images")]
 pub struct Cloud {
-    /// A public key that may log in, such as ~/.ssh/id_ed25519.pub; may be repeated
-    #[arg(long, value_name = "FILE")]
+    /// A public key that may log in, or a file such as ~/.ssh/id_ed25519.pub; may be repeated
+    #[arg(long, value_name = "KEY|FILE")]
     #[serde(skip)]
     ssh_key: Vec<String>,
     /// The user who logs in with the SSH key [default: cloud-user]

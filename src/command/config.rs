@@ -1,5 +1,7 @@
 //! `hapair config`: the answers that the pair stores, and their history.
 
+pub mod set;
+
 use std::io::IsTerminal as _;
 use std::path::Path;
 
@@ -61,6 +63,17 @@ pub fn show(setup: &Setup, number: Option<u64>, with_secrets: bool, format: Form
 
 /// Prints each revision with its changes, oldest first. Fails like [`show`].
 pub fn history(setup: &Setup, format: Format) -> Result<u8> {
+    let (text, rows) = describe_history(setup)?;
+    if format == Format::Json {
+        print_json(&format!("{:#}\n", json!({"revisions": rows})))?;
+    } else {
+        print(&text)?;
+    }
+    Ok(exit::DONE)
+}
+
+/// The revisions with their changes, oldest first, as text and as JSON.
+pub fn describe_history(setup: &Setup) -> Result<(String, Vec<serde_json::Value>)> {
     let store = revisions(setup)?;
     let (mut text, mut rows, mut before) = (String::new(), Vec::new(), None::<(&Revision, Settings)>);
     for revision in store.history() {
@@ -95,12 +108,7 @@ pub fn history(setup: &Setup, format: Format) -> Result<u8> {
         }));
         before = Some((revision, settings));
     }
-    if format == Format::Json {
-        print_json(&format!("{:#}\n", json!({"revisions": rows})))?;
-    } else {
-        print(&text)?;
-    }
-    Ok(exit::DONE)
+    Ok((text, rows))
 }
 
 /// Removes the secrets that are no longer in use from both nodes.
@@ -262,7 +270,18 @@ fn edit_draft(setup: &Setup, old: &Document, draft: &Path, options: &Options<'_>
     {
         return Ok(exit::USAGE);
     }
+    install_edited(next, "config edit", options)
+}
+
+/// Changes keys of the answers, and installs the result. Returns the exit code.
+pub fn set(setup: &Setup, settings: &[set::Assignment], options: &Options<'_>) -> Result<u8> {
+    let next = setup.edited(&set::apply(setup.text()?, settings)?, None)?;
+    list("Changed settings:", &setup.config()?.document.settings().changes(&next.config()?.document.settings()));
+    install_edited(next, "config set", options)
+}
+
+fn install_edited(next: Setup, command: &str, options: &Options<'_>) -> Result<u8> {
     let options = Options { resume: next.command("install"), retry: Some(options.resume.clone()), ..options.clone() };
-    let run = install::Run { extent: install::Extent::PairOrAlone, ..install::Run::whole("config edit", options) };
+    let run = install::Run { extent: install::Extent::PairOrAlone, ..install::Run::whole(command, options) };
     install::run_with_images(next, &run)
 }

@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 
-use self::locks::RunLocks;
+use self::locks::{Precedence, RunLocks};
 use self::sequence::Sequence;
 use super::{alone, consent, print_message};
 use crate::answers::Answers;
@@ -175,7 +175,7 @@ pub(crate) struct Runner<'a> {
     began: Instant,
     /// The keys of the install's plan, once that plan has been made.
     keys: OnceLock<Secrets>,
-    is_urgent: bool,
+    precedence: Precedence,
 }
 
 impl<'a> Runner<'a> {
@@ -188,11 +188,16 @@ impl<'a> Runner<'a> {
     /// Starts a run that nothing may delay: not a lock, another run's commands, or an unwritable journal.
     pub(crate) fn urgent(setup: &'a Setup, command: &str, options: &'a Options<'a>) -> Self {
         let log = || Log::begin(setup, command).unwrap_or_else(|_| Log::without_journal(command));
-        Self { is_urgent: true, ..Self::with((!options.dry_run).then(log), setup, options) }
+        Self { precedence: Precedence::Seizes, ..Self::with((!options.dry_run).then(log), setup, options) }
+    }
+
+    /// Like [`Runner::urgent`], but any other run keeps its locks and continues.
+    pub(crate) fn beside_others(setup: &'a Setup, command: &str, options: &'a Options<'a>) -> Self {
+        Self { precedence: Precedence::Beside, ..Self::urgent(setup, command, options) }
     }
 
     fn with(log: Option<Log>, setup: &'a Setup, options: &'a Options<'a>) -> Self {
-        Self { setup, options, log, began: Instant::now(), keys: OnceLock::new(), is_urgent: false }
+        Self { setup, options, log, began: Instant::now(), keys: OnceLock::new(), precedence: Precedence::Normal }
     }
 
     /// The journal of earlier runs.
@@ -282,7 +287,7 @@ impl<'a> Runner<'a> {
 
     /// Opens a session on a running pair, one of whose nodes may be down.
     pub(crate) fn live(&self, connect: Connect<'_>, needs: RequiredNodes) -> Result<Session<'a, ()>> {
-        let cancel = self.log.as_ref().filter(|_| !self.is_urgent).map(|_| self.options.cancel);
+        let cancel = self.log.as_ref().filter(|_| self.precedence == Precedence::Normal).map(|_| self.options.cancel);
         Session::live(self.setup, connect(self.setup, self.log.is_some())?, needs, cancel, &|text| self.note(text))
     }
 
@@ -372,7 +377,7 @@ impl<'a> Runner<'a> {
         operation: &Operation<'_>,
         lost: Option<At>,
     ) -> Result<Result<Ended, Box<Failure>>, Failure> {
-        let Self { setup, options, is_urgent, .. } = *self;
+        let Self { setup, options, precedence, .. } = *self;
         let (plan, edit, continuation) = (&operation.plan, operation.edit, operation.continuation.clone());
         if operation.is_on_live_system {
             return Ok(Engine { continuation, ..self.engine(&session.pair, log) }.run(plan, None));
@@ -394,7 +399,7 @@ impl<'a> Runner<'a> {
             lost,
             edit,
             keys,
-            is_urgent,
+            precedence,
             ends_with_job,
             needs_no_lock,
             locks_first: operation.locks_first,

@@ -1,6 +1,7 @@
 //! `hapair recover`: the repairs that need a person's decision.
 
 mod alone;
+pub mod dismiss;
 pub mod retry;
 pub(crate) mod split_brain;
 

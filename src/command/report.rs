@@ -61,7 +61,7 @@ pub fn text(setup: &Setup, days: u16) -> Result<String> {
     let both = |output: &Output| output.text() + &output.errors();
     for command in ["status --health", &format!("events --days {days}"), "config show", "config history"] {
         let words: Vec<String> = command.split(' ').map(str::to_owned).chain(options.iter().cloned()).collect();
-        add(&format!("hapair {command}"), &both(&child::output(&words)?));
+        add(&format!("hapair {command}"), &both(&child::output(&words, "")?));
     }
     let pair = setup.connect_available_read_only()?;
     let reads = NODE_QUERIES.map(|(title, script)| (title, Cmd::read_sh(script, [""; 0]))).to_vec();

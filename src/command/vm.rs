@@ -13,7 +13,7 @@ pub(crate) mod kept_disk;
 pub mod keys;
 pub mod list;
 mod lists;
-mod network;
+pub(crate) mod network;
 pub mod scheduled;
 pub mod screen;
 pub mod show;
@@ -51,7 +51,12 @@ pub fn run(setup: &Setup, name: &str, request: &VmOperation, options: &Options<'
         }
         _ => None,
     };
-    let runner = Runner::begin(setup, &format!("vm {} {name}", request.verb()), options)?;
+    let command = format!("vm {} {name}", request.verb());
+    // A hung guest is often the reason why another run holds the lock. Every run has to survive a guest that goes off.
+    let runner = match request {
+        VmOperation::PowerOff => Runner::beside_others(setup, &command, options),
+        _ => Runner::begin(setup, &command, options)?,
+    };
     let session = if request.changes_disks() {
         let session = runner
             .live(&alone::connect, RequiredNodes::Present("a change to a disk needs each node of the cluster"))?;
@@ -139,6 +144,7 @@ pub(crate) fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<Vm
         view: view.clone(),
         cluster_node,
         absent: session.absent,
+        is_restarting: status.under_way.iter().any(|run| run.command == format!("vm restart {name}")),
         keep_reserve: !session.setup.ignores(POOL_RESERVE),
         kvm: answers.hypervisor.kind == HypervisorKind::Kvm,
         shutdown_timeout: own.and_then(|vm| vm.shutdown_timeout).unwrap_or(Vm::SHUTDOWN_TIMEOUT),

@@ -4,11 +4,12 @@
 #![allow(clippy::disallowed_methods)]
 
 use std::fs::File;
-use std::io::{self, PipeReader};
+use std::io::{self, PipeReader, Seek as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command};
 
+use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::process::{Pid, Signal, kill_process_group};
 use rustix::pty::{OpenptFlags, ioctl_tiocgptpeer, openpt, unlockpt};
 use rustix::termios::{Winsize, tcsetwinsize};
@@ -20,20 +21,29 @@ fn command(args: &[String]) -> Command {
     // This path still works after a package upgrade has replaced the file. It does not exist in the namespace of a rehearsal.
     let own = Path::new("/proc/self/exe");
     let mut command = Command::new(std::env::args_os().next().filter(|_| !own.exists()).unwrap_or_else(|| own.into()));
-    command.arg0("hapair").args(args).process_group(0).stdin(Stdio::null());
+    command.arg0("hapair").args(args).process_group(0);
     command
 }
 
+/// A standard input with this content. It is in memory, because the content may be a password.
+fn input(content: &str) -> io::Result<File> {
+    let mut file = File::from(memfd_create("input", MemfdFlags::CLOEXEC)?);
+    file.write_all(content.as_bytes())?;
+    file.rewind()?;
+    Ok(file)
+}
+
 /// Runs hapair with `args` and waits for it to exit.
-pub fn output(args: &[String]) -> io::Result<Output> {
-    let output = command(args).output()?;
+pub fn output(args: &[String], stdin: &str) -> io::Result<Output> {
+    let output = command(args).stdin(input(stdin)?).output()?;
     Ok(Output { code: output.status.code().unwrap_or(1), stdout: output.stdout, stderr: output.stderr })
 }
 
 /// Starts hapair with stdout and stderr in one pipe. The child outlives this process.
-pub fn start(args: &[String], variables: Vec<(&str, String)>) -> io::Result<(Child, PipeReader)> {
+pub fn start(args: &[String], stdin: &str, variables: Vec<(&str, String)>) -> io::Result<(Child, PipeReader)> {
     let (reader, writer) = io::pipe()?;
-    let child = command(args).envs(variables).stdout(writer.try_clone()?).stderr(writer).spawn()?;
+    let child =
+        command(args).envs(variables).stdin(input(stdin)?).stdout(writer.try_clone()?).stderr(writer).spawn()?;
     Ok((child, reader))
 }
 

@@ -106,6 +106,8 @@ pub struct VmState<'a> {
     pub cluster_node: At,
     /// The node that can't be reached.
     pub absent: Option<At>,
+    /// Whether another run is restarting the VM.
+    pub is_restarting: bool,
     /// Whether the check [`POOL_RESERVE`] applies.
     pub keep_reserve: bool,
     /// Whether the VM runs under KVM, which has to be notified when a disk has grown.
@@ -206,7 +208,7 @@ impl VmState<'_> {
             );
         }
         "vm-power-off".clone_into(&mut invocation.name);
-        Ok(invocation.with(json!({"host": host.map_or("", |host| self.nodes[host])})))
+        Ok(invocation.with(json!({"host": host.map_or("", |host| self.nodes[host]), "stays_off": !self.is_restarting})))
     }
 
     fn restart(&self, force: bool) -> Result<Invocation, Refusal> {
@@ -215,7 +217,7 @@ impl VmState<'_> {
         let mut invocation = if force { self.power_off() } else { self.stop() }?;
         let runs = self.runs_on().is_some();
         "vm-restart".clone_into(&mut invocation.name);
-        Ok(invocation.with(json!({"shuts_down": runs && !force, "cuts_power": runs && force})))
+        Ok(invocation.with(json!({"shuts_down": runs && !force, "cuts_power": runs && force, "stays_off": true})))
     }
 
     fn refuse_unmanaged(&self) -> Result<(), Refusal> {

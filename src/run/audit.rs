@@ -19,6 +19,9 @@ use crate::node::{Cmd, Node, Output, quote};
 /// Environment variable with the id of a run that another process (the web page, or hapair on the peer) has started.
 pub const RUN_ID: &str = "HAPAIR_RUN_ID";
 
+/// The file on each node that has the time of the log's latest entry.
+pub const LATEST: &str = "/run/hapair-audit-time";
+
 const APPEND: &str = include_str!("audit/append.sh");
 const READ: &str = include_str!("audit/read.sh");
 const FORMAT: u32 = 1;
@@ -56,8 +59,10 @@ pub enum Topic {
     Refusal,
     /// A console was opened.
     Console,
-    /// A file was uploaded or deleted.
+    /// A file was uploaded, deleted, or downloaded from a backup.
     Upload,
+    /// A user, a password, an authenticator or a token was changed.
+    Account,
 }
 
 /// One command as the user entered it, however many stages it has.

@@ -7,16 +7,18 @@ use anyhow::{Result, anyhow};
 use axum::http::StatusCode;
 use include_dir::{Dir, include_dir};
 use serde_json::{Value, json};
-use tera::{Context, Tera};
+use tera::{Context, Kwargs, State, Tera};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::audit;
 use super::call::{Answer, Client, Refusal, Reply};
-use super::forms::Form;
+use super::forms::{Form, Values};
 use super::login::Logins;
 use super::poller::Poller;
 use super::roles::Person;
 use super::runs::Runs;
+use crate::command::status::overview;
+use crate::pair::device::bytes;
 use crate::run::audit::Topic;
 use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
@@ -60,6 +62,9 @@ impl App {
     ) -> Result<Self> {
         let mut tera = Tera::new();
         tera.autoescape_on(vec![".html"]);
+        tera.register_filter("time", |text: &str, _: Kwargs, _: &State<'_>| crate::time::reformat(text));
+        tera.register_filter("bytes", |count: u64, _: Kwargs, _: &State<'_>| bytes(count));
+        tera.register_filter("exact_size", |count: u64, _: Kwargs, _: &State<'_>| overview::size(count >> 20));
         let pages = PAGES.files().filter_map(|file| Some((file.path().to_str()?, file.contents_utf8()?)));
         tera.add_raw_templates(pages).map_err(|error| anyhow!("a page can't be read: {error}"))?;
         let is_service = matches!(door, AccessMode::Login(_));
@@ -70,7 +75,7 @@ impl App {
             // Job ids start at the current time, so that after a restart an API client can't mistake another job for
             // its own.
             runs: Runs::after(if is_service { jiff::Timestamp::now().as_millisecond().try_into()? } else { 0 }),
-            forms: Form::all(cli),
+            forms: Form::all(cli)?,
             slots: [(); 2].map(|()| Arc::new(Semaphore::new(SLOTS))),
             tera,
         })
@@ -86,6 +91,14 @@ impl App {
         values["root"] = json!(self.root());
         let page = self.tera.render(name, &Context::from_serialize(&values)?)?;
         Ok(Answer::new(StatusCode::OK, "text/html; charset=utf-8", page))
+    }
+
+    /// A dialog that asks a question, and then sends `values` to `route` again, with `confirm` set.
+    pub(super) fn confirm(&self, route: &str, values: &Values, question: &str, verb: &str) -> Reply {
+        self.render(
+            "confirm.html",
+            json!({"route": route, "hidden": Vec::from_iter(values), "question": question, "verb": verb}),
+        )
     }
 
     /// Waits briefly for the processes of the consoles to end. Their connections must already be closed.
@@ -111,6 +124,11 @@ impl RequestContext<'_> {
         let busy = || format!("{SLOTS} previews, runs and consoles are open already: close one, or wait");
         let slots = &self.app.slots[usize::from(self.person.is_administrator())];
         Arc::clone(slots).try_acquire_owned().map_err(|_| Refusal(StatusCode::TOO_MANY_REQUESTS, busy()))
+    }
+
+    /// Refuses a change beyond the hourly limit, which does not apply to administrators.
+    pub(super) fn count_change(&self) -> Reply<()> {
+        self.person.name.as_deref().filter(|_| !self.person.is_administrator()).map_or(Ok(()), audit::count_run)
     }
 
     /// The author for the audit log, such as `anna (from 192.0.2.7)`; `None` for the user of `hapair web`.

@@ -63,7 +63,7 @@ impl Tally {
         let sort = match topic {
             Topic::FailedLogin => format!("{name} could not log in"),
             Topic::Refusal => format!("{name} was refused"),
-            Topic::Login | Topic::Console | Topic::Upload => text.clone(),
+            Topic::Login | Topic::Console | Topic::Upload | Topic::Account => text.clone(),
         };
         let count = self.entries.entry((name.to_owned(), topic, sort)).or_default();
         *count = count.saturating_add(1);
@@ -74,7 +74,9 @@ impl Tally {
     fn count_run(&mut self, name: &str) -> Reply<()> {
         let count = self.runs.entry(name.to_owned()).or_default();
         if *count >= MAX_RUNS {
-            let why = format!("An operator may start {MAX_RUNS} runs an hour on each node. Try again later.");
+            let why = format!(
+                "Only administrators may make more than {MAX_RUNS} changes an hour on a node. Try again later."
+            );
             return Err(Refusal(StatusCode::TOO_MANY_REQUESTS, why));
         }
         *count += 1;

@@ -12,7 +12,7 @@ use serde_json::json;
 use super::app::{AccessMode, App, RequestContext};
 use super::call::{Answer, Client, Refusal, Reply, Request, Stage};
 use super::roles::Person;
-use super::{api, console, operations, pages, uploads};
+use super::{account, api, backup_files, console, operations, pages, resources, uploads};
 use crate::run::audit::Topic;
 use crate::run::ticker;
 
@@ -46,13 +46,15 @@ fn authorize_and_handle(
         AccessMode::Address { read_only, .. } => Ok(Person::with_address(*read_only)),
         AccessMode::Login(logins) => logins.identify(client),
     };
-    let is_page = matches!(
-        request,
-        Request::Overview(_) | Request::Vm(..) | Request::Node(..) | Request::History | Request::Run(_)
-    );
+    let is_page = matches!(request, Request::Page(..));
     let person = match (&app.door, &request) {
         (AccessMode::Login(_), Request::LoginPage) => return app.render("login.html", json!({})).map(Some),
-        (AccessMode::Login(logins), Request::Login(values)) => return logins.log_in(client, values).map(Some),
+        (AccessMode::Login(logins), Request::Login(values)) => {
+            return logins.log_in(client, values, |name, key| account::enrolment(app, name, key, false)).map(Some);
+        }
+        (AccessMode::Login(logins), Request::Account(change, values)) => {
+            return account::change_own(app, logins, client, *change, values).map(Some);
+        }
         (AccessMode::Login(logins), Request::Logout) => return Ok(Some(logins.log_out(client))),
         _ => match identify() {
             Err(Refusal(StatusCode::UNAUTHORIZED, why)) if is_page => {
@@ -78,25 +80,30 @@ fn authorize_and_handle(
 }
 
 fn answer(visit: &RequestContext<'_>, request: Request, stream: &UnixStream) -> Reply<Option<Answer>> {
+    let no_such_page = || Refusal::not_found("There is no such page.");
     let found = |value: serde_json::Value| Answer::json(StatusCode::OK, &value);
     Ok(Some(match request {
-        Request::Overview(query) => pages::overview(visit, &query)?,
-        Request::Vm(name, query) => pages::vm(visit, &name, &query)?,
-        Request::Node(name, query) => pages::node(visit, &name, &query)?,
-        Request::History => pages::history(visit)?,
+        Request::Page(page, query) => pages::serve(visit, &page, &query)?,
         Request::Report => pages::report(visit)?,
-        Request::Run(id) => pages::run(visit, id)?,
-        Request::Operation(stage, id, values) => operations::serve(visit, stage, &id, &values)?,
+        Request::Users(change, values) => {
+            let AccessMode::Login(logins) = &visit.app.door else { return Err(no_such_page()) };
+            account::change_other(visit, logins, change, &values)?
+        }
+        Request::BackupFiles(values) => backup_files::list(visit, &values)?,
+        Request::BackupDownload(values) => return backup_files::download(visit, &values, stream).map(|()| None),
+        Request::Operation(stage, id, values) => operations::serve(visit, stage, &id, values)?,
         Request::Console(kind, vm) => return console::serve(visit, kind, &vm, stream).map(|()| None),
         Request::Uploads => found(json!(uploads::list(visit.app))),
         Request::Upload(name, bytes) => uploads::receive(visit, &name, bytes, stream)?,
         Request::RemoveUpload(name) => uploads::remove(visit, &name)?,
-        Request::Status => found(visit.app.poller.status()),
+        Request::RemoveUploadFromPage(values) => uploads::remove_from_page(visit, &values)?,
+        Request::Resource(resource) => found(resources::read(visit, &resource)?),
+        Request::Cancel(id) => found(json!(visit.app.runs.cancel(id, &visit.person)?)),
         Request::Jobs => found(json!(visit.app.runs.all(&visit.person))),
         Request::Job(id) => found(json!(visit.app.runs.get(id, &visit.person)?)),
-        Request::OpenApi => found(api::description(&visit.app.forms)),
-        Request::LoginPage | Request::Login(_) | Request::Logout | Request::Forged => {
-            return Err(Refusal::not_found("There is no such page."));
+        Request::OpenApi => found(api::description(&visit.app.forms)?),
+        Request::LoginPage | Request::Login(_) | Request::Logout | Request::Account(..) | Request::Forged => {
+            return Err(no_such_page());
         }
     }))
 }

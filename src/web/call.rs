@@ -21,12 +21,14 @@ pub(super) enum Request {
     Logout,
     /// A cross-site request: another site has made a browser send it.
     Forged,
-    Overview(Values),
-    Vm(String, Values),
-    Node(String, Values),
-    History,
+    /// A page, with the values of its query string.
+    Page(Page, Values),
     Report,
-    Run(usize),
+    Account(OwnChange, Values),
+    Users(UserChange, Values),
+    BackupFiles(Values),
+    /// After a response with status 200, the connection carries the file.
+    BackupDownload(Values),
     Operation(Stage, String, Values),
     /// After the response, the connection carries the console's data.
     Console(Console, String),
@@ -35,10 +37,64 @@ pub(super) enum Request {
     /// response.
     Upload(String, u64),
     RemoveUpload(String),
-    Status,
+    /// Like `RemoveUpload`, for either node and with a confirmation.
+    RemoveUploadFromPage(Values),
+    Resource(Resource),
     Jobs,
     Job(usize),
+    Cancel(usize),
     OpenApi,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Page {
+    Overview,
+    Vm(String),
+    Node(String),
+    Storage,
+    Backups,
+    History,
+    Run(usize),
+    Settings,
+    Users,
+    Account,
+}
+
+/// What the API can read.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Resource {
+    Status,
+    Vms,
+    Vm(String),
+    Snapshots(String),
+    Nodes,
+    Pools,
+    /// Of all VMs, or of the named VM.
+    Backups(Option<String>),
+    Events(Option<String>),
+    Users,
+}
+
+/// What a user does to the user's own account.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum OwnChange {
+    Password,
+    Authenticator,
+    Token,
+    Revoke,
+}
+
+/// What an administrator does to another user.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum UserChange {
+    /// Only shows the form for `Add` or `Change`.
+    Form,
+    Add,
+    Change,
+    Revoke,
+    Remove,
 }
 
 /// The stage of an operation. `Form`, `Preview` and `Run` belong to a button; `DryRun` and `Job` belong to the API.
@@ -87,6 +143,11 @@ impl Answer {
 
     pub(super) fn text(status: StatusCode, body: impl Into<String>) -> Self {
         Self::new(status, "text/plain; charset=utf-8", body.into())
+    }
+
+    /// Tells the page to close its dialog.
+    pub(super) fn done() -> Self {
+        Self::text(StatusCode::NO_CONTENT, "")
     }
 
     pub(super) fn json(status: StatusCode, body: &serde_json::Value) -> Self {

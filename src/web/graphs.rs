@@ -2,11 +2,13 @@
 
 use std::fmt::Write as _;
 
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
 use crate::command::status::figures::{percent, rate, size};
 use crate::node::{At, Pair};
-use crate::pair::metrics::history::{History, SPANS, series};
+use crate::pair::metrics::history::{History, SPANS, Span, series};
 use crate::pair::metrics::to_f64;
 
 /// The height of a graph's `viewBox`. The width is the number of time slots.
@@ -49,19 +51,33 @@ pub(super) fn read(pair: &Pair, subject: &Subject) -> Value {
             .map(|(name, graphs)| (vec![of(At::BOTH[*number], name)], graphs))
             .to_vec(),
     };
-    let now = jiff::Timestamp::now().as_second();
+    let now = Timestamp::now().as_second();
     let spans = SPANS.map(|span| {
+        let times = &times(span, now);
+        let axis = [0, 1, 2, 3].map(|third| &times[third * (span.slots - 1) / 3]);
         let drawn = sources.iter().flat_map(|(histories, graphs)| {
             let slots = series(histories, span, now);
-            graphs.iter().filter_map(move |graph| graph.draw(&slots))
+            graphs.iter().filter_map(move |graph| graph.draw(&slots, times))
         });
-        json!({"name": span.name, "width": span.slots, "graphs": drawn.collect::<Vec<_>>()})
+        json!({"name": span.name, "width": span.slots, "axis": axis, "graphs": drawn.collect::<Vec<_>>()})
     });
     json!(spans)
 }
 
+/// The time at which each slot begins, as text.
+fn times(span: Span, now: i64) -> Vec<String> {
+    let format = if span.name == "month" { "%b %-d, %H:%M" } else { "%H:%M" };
+    let text = |back: i64| {
+        let time = Timestamp::from_second((now / span.seconds - back) * span.seconds).unwrap_or_default();
+        time.to_zoned(TimeZone::system()).strftime(format).to_string()
+    };
+    let mut all: Vec<String> = (0..).take(span.slots).map(text).collect();
+    all.reverse();
+    all
+}
+
 impl Graph {
-    fn draw(&self, slots: &[Option<[f64; 6]>]) -> Option<Value> {
+    fn draw(&self, slots: &[Option<[f64; 6]>], times: &[String]) -> Option<Value> {
         let last = slots.iter().rev().flatten().next()?;
         let values = |place: usize| slots.iter().flatten().map(move |slot| slot[place]);
         let highest = self.lines.iter().flat_map(|(place, _)| values(*place)).fold(self.least, f64::max);
@@ -70,9 +86,19 @@ impl Graph {
             let peak = values(*place).fold(0.0, f64::max);
             json!({"name": name, "path": path(slots, *place, top), "last": (self.words)(last[*place]), "peak": (self.words)(peak)})
         };
-        Some(
-            json!({"title": self.title, "top": (self.words)(top), "lines": self.lines.iter().map(line).collect::<Vec<_>>()}),
-        )
+        let reading = |(slot, time): (&Option<[f64; 6]>, &String)| {
+            let value = |slot: [f64; 6]| {
+                let parts = self.lines.iter().map(|(place, name)| format!("{name} {}", (self.words)(slot[*place])));
+                parts.collect::<Vec<_>>().join(", ")
+            };
+            format!("{time}: {}", slot.map_or("no sample".to_owned(), value).trim())
+        };
+        Some(json!({
+            "title": self.title,
+            "top": (self.words)(top),
+            "lines": self.lines.iter().map(line).collect::<Vec<_>>(),
+            "readings": slots.iter().zip(times).map(reading).collect::<Vec<_>>().join("|"),
+        }))
     }
 }
 
@@ -95,11 +121,12 @@ mod tests {
     #[test]
     fn a_gap_stays_a_gap_and_nothing_leaves_the_frame() {
         let slots = [Some([0.5; 6]), Some([1.0; 6]), None, Some([0.0; 6]), None];
-        let graph = MACHINE_GRAPHS[0].draw(&slots).expect("a graph");
+        let graph = MACHINE_GRAPHS[0].draw(&slots, &["1", "2", "3"].map(str::to_owned)).expect("a graph");
+        assert_eq!(graph["readings"], "1: 50 %|2: 100 %|3: no sample");
         assert_eq!(
             graph["lines"][0],
             json!({"name": "", "path": "M0 50.0h1L2 0.0M3 100.0h1", "last": "0 %", "peak": "100 %"})
         );
-        assert_eq!(MACHINE_GRAPHS[0].draw(&[None]), None);
+        assert_eq!(MACHINE_GRAPHS[0].draw(&[None], &[]), None);
     }
 }

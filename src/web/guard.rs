@@ -25,8 +25,14 @@ pub(super) async fn check(State(front): State<Front>, mut request: Request, next
     let caller = Caller { front, client: client(&request, nonce.clone()) };
     let mut response = match admit(&caller, &request) {
         Ok(()) => {
+            let wanted = request.uri().path_and_query().map_or("/", |it| it.as_str()).to_owned();
             request.extensions_mut().insert(caller);
-            next.run(request).await
+            let mut response = next.run(request).await;
+            // The only redirect leads to the login, after which the page opens the address in the fragment.
+            if let Some(location) = response.headers_mut().get_mut(header::LOCATION) {
+                *location = HeaderValue::from_str(&format!("{}#{wanted}", location.to_str()?))?;
+            }
+            response
         }
         Err(refusal) => {
             if refusal.1.starts_with(FORGED) {

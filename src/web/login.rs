@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use axum::http::header::SET_COOKIE;
 use jiff::Timestamp;
 
-use super::audit::{self, author};
+use super::audit;
 use super::call::{Answer, Client, Refusal, Reply};
 use super::forms::Values;
 use super::roles::Person;
@@ -25,18 +25,64 @@ const LIFETIME: Duration = Duration::from_secs(12 * 3600);
 /// Logged in place of an unknown user name, which may be a password typed into the wrong field.
 const UNKNOWN_USER: &str = "somebody";
 
+/// This many user names can fail at one address, such as a VPN's, before the whole address has to wait.
+const FREE_NAMES: u32 = 7;
+
 pub(super) struct Logins {
-    peer: Peer,
-    /// Sessions by the digest of their cookie: the user's name, when the user's entry was changed, and when the login
-    /// started.
-    open: Mutex<BTreeMap<String, (String, i64, Instant)>>,
+    pub(super) peer: Peer,
+    /// Sessions by the digest of their cookie.
+    open: Mutex<BTreeMap<String, Session>>,
     attempts: Mutex<Attempts>,
 }
 
+#[derive(Clone)]
+struct Session {
+    name: String,
+    /// The versions of the user's entry with which the session is valid: the latest known version, and the one before it.
+    changed: [i64; 2],
+    began: Instant,
+    /// The key that the user gets when setting up an authenticator.
+    offered_key: String,
+}
+
 struct Attempts {
-    by_address: Throttle,
+    /// Keyed by the address and the name.
+    by_client: Throttle,
     /// Has a short maximum delay, so that an attacker can't keep a user out for long.
     by_name: Throttle,
+}
+
+impl Attempts {
+    fn admit(&self, client: &Client, name: &str, now: Instant) -> Reply<()> {
+        let of_address = self.by_client.wait_of_group(&client_key(client, ""), FREE_NAMES, now);
+        let wait =
+            self.by_client.wait(&client_key(client, name), now).max(self.by_name.wait(name, now)).max(of_address);
+        let why = format!("Too many logins have failed. Try again in {} s.", wait.as_secs() + 1);
+        if wait.is_zero() { Ok(()) } else { Err(Refusal(StatusCode::TOO_MANY_REQUESTS, why)) }
+    }
+
+    fn fail(&mut self, client: &Client, name: &str, now: Instant) {
+        self.by_client.fail(&client_key(client, name), now);
+        self.by_name.fail(name, now);
+    }
+
+    fn forget(&mut self, client: &Client, name: &str) {
+        self.by_client.forget(&client_key(client, name));
+        self.by_name.forget(name);
+    }
+}
+
+fn client_key(client: &Client, name: &str) -> String {
+    format!("{:?} {name}", client.address)
+}
+
+/// An administrator is root on both nodes, so a password alone only allows setting up an authenticator.
+pub(super) fn must_enrol(user: &User) -> bool {
+    user.role == Role::Administrator && user.totp.is_none()
+}
+
+pub(super) fn logged_out() -> Refusal {
+    Refusal(StatusCode::UNAUTHORIZED, "You are not logged in, or no longer.".to_owned())
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -52,29 +98,25 @@ fn awaits_confirmation(user: &User) -> Option<&'static str> {
     )
 }
 
-/// A response that sets the session cookie. The page then navigates to the path in the response body.
-fn with_cookie(value: &str, seconds: u64) -> Answer {
-    let cookie = format!("{COOKIE}{value}; Path=/; Max-Age={seconds}; Secure; HttpOnly; SameSite=Strict");
-    Answer::text(StatusCode::ACCEPTED, "/").with(&SET_COOKIE, &cookie)
+/// Adds the session cookie to a response.
+fn with_cookie(answer: Answer, value: &str, seconds: u64) -> Answer {
+    answer.with(&SET_COOKIE, &format!("{COOKIE}{value}; Path=/; Max-Age={seconds}; Secure; HttpOnly; SameSite=Strict"))
 }
 
 impl Logins {
     pub(super) fn new(peer: Peer) -> Self {
-        let [by_address, by_name] = [900, 30].map(Throttle::up_to);
-        Self { peer, open: Mutex::default(), attempts: Mutex::new(Attempts { by_address, by_name }) }
+        let [by_client, by_name] = [900, 30].map(Throttle::up_to);
+        Self { peer, open: Mutex::default(), attempts: Mutex::new(Attempts { by_client, by_name }) }
     }
 
-    pub(super) fn log_in(&self, client: &Client, values: &Values) -> Reply {
+    /// `enrolment` makes the response for an administrator who has no authenticator, from the name and a new key.
+    pub(super) fn log_in(&self, client: &Client, values: &Values, enrolment: impl Fn(&str, &str) -> Reply) -> Reply {
         let field = |name: &str| values.get(name).map_or("", String::as_str);
-        let (name, address) = (format!("{:.40}", field("name").trim().to_lowercase()), author("", client));
+        let name = format!("{:.40}", field("name").trim().to_lowercase());
         // Handle one login at a time: hashing a password takes memory, and concurrent guesses must not all pass the
         // throttle.
         let (mut attempts, now) = (locked(&self.attempts), Instant::now());
-        let wait = attempts.by_address.wait(&address, now).max(attempts.by_name.wait(&name, now));
-        if !wait.is_zero() {
-            let why = format!("Too many logins have failed. Try again in {} s.", wait.as_secs() + 1);
-            return Err(Refusal(StatusCode::TOO_MANY_REQUESTS, why));
-        }
+        attempts.admit(client, &name, now)?;
         let users = user_file::read()?;
         let user = users.get(&name);
         let has_password = secrets::verify_password(user.and_then(|it| it.password.as_deref()), field("password"));
@@ -96,39 +138,83 @@ impl Logins {
             None => "The name, the password or the code is wrong.",
             Some(user) if user.is_locked => "This user is locked; ask an administrator.",
             Some(user) => {
-                attempts.by_name.forget(&name);
+                attempts.forget(client, &name);
                 if let Some(why) = awaits_confirmation(user) {
                     return refuse(StatusCode::FORBIDDEN, why);
                 }
                 audit::write(&name, client, Topic::Login, "has logged in");
                 let (cookie, mut open) = (random::hex::<32>()?, locked(&self.open));
-                open.retain(|_, (.., began)| began.elapsed() < LIFETIME);
-                open.insert(secrets::digest(&cookie), (name, user.changed, now));
-                return Ok(with_cookie(&cookie, LIFETIME.as_secs()));
+                let session =
+                    Session { name, changed: [user.changed; 2], began: now, offered_key: secrets::totp_key()? };
+                let answer = if must_enrol(user) {
+                    enrolment(&session.name, &session.offered_key)?
+                } else {
+                    Answer::text(StatusCode::ACCEPTED, "/")
+                };
+                open.retain(|_, session| session.began.elapsed() < LIFETIME);
+                open.insert(secrets::digest(&cookie), session);
+                return Ok(with_cookie(answer, &cookie, LIFETIME.as_secs()));
             }
         };
-        attempts.by_address.fail(&address, now);
-        attempts.by_name.fail(&name, now);
+        attempts.fail(client, &name, now);
         refuse(StatusCode::UNAUTHORIZED, why)
     }
 
     pub(super) fn log_out(&self, client: &Client) -> Answer {
-        if let Some((name, ..)) = client.cookie.as_ref().and_then(|it| locked(&self.open).remove(&secrets::digest(it)))
+        if let Some(Session { name, .. }) =
+            client.cookie.as_ref().and_then(|it| locked(&self.open).remove(&secrets::digest(it)))
         {
             audit::write(&name, client, Topic::Login, "has logged out");
         }
-        with_cookie("", 0)
+        with_cookie(Answer::text(StatusCode::ACCEPTED, "/"), "", 0)
     }
 
     pub(super) fn identify(&self, client: &Client) -> Reply<Person> {
         if let Some(token) = &client.token {
             return by_token(client, &user_file::read()?, token);
         }
-        let unknown = || Refusal(StatusCode::UNAUTHORIZED, "You are not logged in, or no longer.".to_owned());
-        let login = client.cookie.as_ref().and_then(|it| locked(&self.open).get(&secrets::digest(it)).cloned());
-        let (name, changed, _) = login.filter(|(.., began)| began.elapsed() < LIFETIME).ok_or_else(unknown)?;
-        let user = user_file::read()?.get(&name).filter(|it| it.changed == changed).cloned().ok_or_else(unknown)?;
-        Ok(Person { name: Some(name), user })
+        let (name, user) = self.session_user(client)?;
+        if must_enrol(&user) { Err(logged_out()) } else { Ok(Person { name: Some(name), user }) }
+    }
+
+    fn session(&self, client: &Client) -> Reply<Session> {
+        let session = client.cookie.as_ref().and_then(|it| locked(&self.open).get(&secrets::digest(it)).cloned());
+        session.filter(|session| session.began.elapsed() < LIFETIME).ok_or_else(logged_out)
+    }
+
+    /// The user of the client's session, even one who has yet to set up an authenticator.
+    pub(super) fn session_user(&self, client: &Client) -> Reply<(String, User)> {
+        let Session { name, changed, .. } = self.session(client)?;
+        let user =
+            user_file::read()?.get(&name).filter(|it| changed.contains(&it.changed)).cloned().ok_or_else(logged_out)?;
+        Ok((name, user))
+    }
+
+    pub(super) fn offered_key(&self, client: &Client) -> Reply<String> {
+        Ok(self.session(client)?.offered_key)
+    }
+
+    /// Lets a session outlast the change that it has made to its own user. The user's other sessions end. Call this before
+    /// the change is stored, because the page keeps sending requests.
+    pub(super) fn keep_session(&self, client: &Client, user: &User) -> Reply<()> {
+        let changed = [user.ancestors.last().copied().unwrap_or(user.changed), user.changed];
+        // The key may be in use now, and must not be shown again.
+        let session = Session { changed, offered_key: secrets::totp_key()?, ..self.session(client)? };
+        locked(&self.open).extend(client.cookie.as_ref().map(|cookie| (secrets::digest(cookie), session)));
+        Ok(())
+    }
+
+    /// Checks the password of a user who is logged in, within the limits on failed logins.
+    pub(super) fn check_password(&self, client: &Client, name: &str, user: &User, password: &str) -> Reply<()> {
+        let (mut attempts, now) = (locked(&self.attempts), Instant::now());
+        attempts.admit(client, name, now)?;
+        if secrets::verify_password(user.password.as_deref(), password) {
+            attempts.forget(client, name);
+            return Ok(());
+        }
+        attempts.fail(client, name, now);
+        audit::write(name, client, Topic::FailedLogin, "has given a wrong password on the page Account");
+        Err(Refusal::invalid("password: this is not your current password"))
     }
 }
 

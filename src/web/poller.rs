@@ -7,14 +7,13 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use serde_json::{Value, json};
 
-use super::graphs::{self, Subject};
+use super::details::Detail;
+use super::machines;
 use crate::answers::load::Secrets;
 use crate::command::status::monitor::Monitor;
 use crate::command::status::overview::Overview;
-use crate::command::vm::list;
-use crate::command::{events, report};
 use crate::diagnosis::status::ClusterStatus;
-use crate::diagnosis::timeline::Event;
+use crate::run::audit;
 use crate::run::config::Source;
 use crate::run::setup::{GlobalOptions, Purpose, Setup};
 
@@ -22,41 +21,30 @@ use crate::run::setup::{GlobalOptions, Purpose, Setup};
 const INTERVAL: Duration = Duration::from_secs(2);
 /// The maximum pause between queries. After a slow query, the poller pauses three times as long as the query took.
 const MAX_PAUSE: Duration = Duration::from_secs(15);
-/// The time between two reads of a [`Detail`].
-const DETAIL_INTERVAL: Duration = Duration::from_secs(60);
 /// The size limit of the detail cache; more than the number of pages that are ever open at once.
 const MAX_DETAILS: usize = 200;
-/// The limit on the History page for each person's activities of one kind, and for the cluster's events.
-const MAX_EVENTS: usize = 300;
 /// The web service on a node stops polling once nobody has viewed a page for this long.
 const UNWATCHED: Duration = Duration::from_secs(20);
 const TICK: Duration = Duration::from_millis(200);
+/// How often a request that waits for the nodes checks for the result.
+const RESULT_TICK: Duration = Duration::from_millis(10);
 
 pub(super) struct Poller {
     source: Source,
     global_options: GlobalOptions,
-    may_sleep: bool,
+    is_on_node: bool,
     latest: Mutex<Latest>,
     /// Notified when somebody views a page.
     news: Condvar,
     details: Mutex<BTreeMap<Detail, CachedDetail>>,
 }
 
-/// Data that is only read while a page shows it.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Detail {
-    /// The output of `vm list`.
-    Listing,
-    Graphs(Subject),
-    /// The output of `events`, latest first.
-    Events,
-}
-
 #[derive(Default)]
 struct CachedDetail {
     value: Arc<Value>,
-    is_wanted: bool,
+    /// When the read of `value` began.
     read: Option<Instant>,
+    is_being_read: bool,
 }
 
 #[derive(Clone)]
@@ -67,25 +55,43 @@ pub(super) struct Latest {
     /// An [`Overview`], and when it was made; `None` until the first query has finished.
     pub(super) overview: Option<(Arc<Value>, Instant)>,
     /// The result behind `overview`, in the JSON format of `status`.
-    status: Arc<Value>,
+    pub(super) status: Arc<Value>,
+    /// The VMs and the nodes, as the API describes them.
+    pub(super) resources: Arc<Value>,
     watched: Option<Instant>,
     is_outdated: bool,
+    /// When the last complete query with the current answers began.
+    asked: Option<Instant>,
+    /// When a run was last seen to begin or end.
+    run_seen: Option<Instant>,
+    /// When a change was last seen that may affect a [`Detail`].
+    change_seen: Option<Instant>,
+    /// The parts of the status that reveal such a change.
+    fingerprint: String,
+    /// On a node: the content of [`audit::LATEST`].
+    audit_time: Option<String>,
 }
 
 impl Poller {
-    pub(super) fn new(source: &Source, global_options: GlobalOptions, may_sleep: bool) -> Result<Self> {
+    pub(super) fn new(source: &Source, global_options: GlobalOptions, is_on_node: bool) -> Result<Self> {
         let latest = Latest {
             setup: load(source, &global_options, Purpose::AsWritten)?,
             answers_error: None,
             overview: None,
             status: Arc::default(),
+            resources: Arc::default(),
             watched: None,
             is_outdated: false,
+            asked: None,
+            run_seen: None,
+            change_seen: None,
+            fingerprint: String::new(),
+            audit_time: None,
         };
         Ok(Self {
             source: source.clone(),
             global_options,
-            may_sleep,
+            is_on_node,
             news: Condvar::new(),
             latest: Mutex::new(latest),
             details: Mutex::default(),
@@ -93,10 +99,8 @@ impl Poller {
     }
 
     pub(super) fn start(poller: &Arc<Self>) {
-        for poll in [Self::poll_health, Self::poll_details] {
-            let poller = Arc::clone(poller);
-            std::thread::spawn(move || poll(&poller));
-        }
+        let poller = Arc::clone(poller);
+        std::thread::spawn(move || poller.poll_health());
     }
 
     pub(super) fn latest(&self) -> Latest {
@@ -110,40 +114,71 @@ impl Poller {
         self.latest()
     }
 
-    /// The status as JSON. Waits for the first result if there is none yet.
-    pub(super) fn status(&self) -> Value {
+    /// Like [`Self::watch`], but waits for a result that shows the effect of every run that has ended.
+    pub(super) fn current(&self) -> Latest {
+        self.notice_runs();
+        let wanted = self.lock().run_seen;
         loop {
             let latest = self.watch();
-            if latest.overview.is_some() {
-                return json!(*latest.status);
+            if latest.overview.is_some() && latest.asked >= wanted {
+                return latest;
             }
-            std::thread::sleep(TICK);
+            std::thread::sleep(RESULT_TICK);
+        }
+    }
+
+    /// On a node, notices the runs of the peer's page and of any command line, without a query.
+    fn notice_runs(&self) {
+        let time = self.is_on_node.then(|| std::fs::read_to_string(audit::LATEST).ok()).flatten();
+        let mut latest = self.lock();
+        if latest.audit_time != time {
+            latest.audit_time = time;
+            latest.note_run();
         }
     }
 
     fn is_unwatched(&self, latest: &Latest) -> bool {
-        self.may_sleep && latest.watched.is_none_or(|time| time.elapsed() > UNWATCHED)
+        self.is_on_node && latest.watched.is_none_or(|time| time.elapsed() > UNWATCHED)
     }
 
     fn await_watcher(&self) {
         drop(self.news.wait_while(self.lock(), |latest| self.is_unwatched(latest)));
     }
 
-    /// Returns the cached detail, or null, and schedules a refresh if the cached value is old.
-    pub(super) fn detail(&self, detail: Detail) -> Arc<Value> {
-        let mut all = self.details();
+    /// Returns the cached detail, or null, and starts to read the detail again if it is out of date. In that case, also
+    /// returns when the cached value was read.
+    pub(super) fn detail(self: &Arc<Self>, detail: &Detail) -> (Arc<Value>, Option<Instant>) {
+        let (Latest { setup, change_seen, .. }, mut all) = (self.latest(), self.details());
         if all.len() > MAX_DETAILS {
-            all.clear();
+            all.retain(|_, kept| kept.is_being_read);
         }
-        let kept = all.entry(detail).or_default();
-        kept.is_wanted = true;
-        Arc::clone(&kept.value)
+        let kept = all.entry(detail.clone()).or_default();
+        let is_outdated = kept.read < change_seen || kept.read.is_none_or(|time| time.elapsed() >= detail.lifetime());
+        if is_outdated && !std::mem::replace(&mut kept.is_being_read, true) {
+            let (poller, detail, read) = (Arc::clone(self), detail.clone(), Some(Instant::now()));
+            std::thread::spawn(move || {
+                let value = Arc::new(detail.read(&setup).unwrap_or_else(|why| json!({"error": format!("{why:#}")})));
+                poller.details().insert(detail, CachedDetail { value, read, is_being_read: false });
+            });
+        }
+        (Arc::clone(&kept.value), kept.read.filter(|_| is_outdated))
+    }
+
+    /// Waits for a detail that shows the effect of every run that has ended.
+    pub(super) fn current_detail(self: &Arc<Self>, detail: &Detail) -> Arc<Value> {
+        let (change_seen, began) = (self.current().change_seen, Instant::now());
+        let oldest = began.checked_sub(detail.lifetime()).max(change_seen);
+        loop {
+            match self.detail(detail) {
+                (value, read) if !value.is_null() && (read.is_none() || read >= oldest) => return value,
+                _ => std::thread::sleep(RESULT_TICK),
+            }
+        }
     }
 
     /// Makes the poller query the nodes again at once. Called after a run.
     pub(super) fn refresh(&self) {
-        self.lock().is_outdated = true;
-        self.details().values_mut().for_each(|kept| kept.read = None);
+        self.lock().note_run();
     }
 
     fn details(&self) -> MutexGuard<'_, BTreeMap<Detail, CachedDetail>> {
@@ -183,102 +218,62 @@ impl Poller {
             // Keep the previous timestamp, because the surviving node's report has not been refreshed.
             let on_loss = |status: ClusterStatus| {
                 let looked = self.latest().overview.map_or(began, |(_, looked)| looked);
-                self.publish(&setup, status, looked);
+                self.publish(&setup, &status, looked);
                 self.lock().is_outdated = true;
             };
             let status = monitor.query(&on_loss);
             let (looked, took) = (Instant::now(), began.elapsed());
             let reported = status.nodes.iter().flatten().filter_map(|node| node.notes.get("revision").cloned()).max();
-            self.lock().is_outdated |= reported > revision;
+            let has_old_answers = reported > revision;
             revision = reported.max(revision);
-            self.publish(&setup, status, looked);
+            self.publish(&setup, &status, looked);
+            if has_old_answers {
+                self.lock().is_outdated = true;
+            } else {
+                self.lock().asked = Some(began);
+            }
             let rest = INTERVAL.saturating_sub(took).max(3 * took).min(MAX_PAUSE);
             while looked.elapsed() < rest && !std::mem::take(&mut self.lock().is_outdated) {
                 std::thread::sleep(TICK);
+                self.notice_runs();
                 monitor.ping(&on_loss);
             }
         }
     }
 
-    fn publish(&self, setup: &Arc<Setup>, status: ClusterStatus, looked: Instant) {
+    fn publish(&self, setup: &Arc<Setup>, status: &ClusterStatus, looked: Instant) {
         let plain = Arc::new(crate::command::status::as_json(setup, status.clone()));
-        let overview = Arc::new(json!(Overview::new(setup, status)));
+        let overview = Arc::new(json!(Overview::new(setup, status.clone())));
+        let (resources, fingerprint) = (machines::of_status(&setup.answers, status, &overview), fingerprint(status));
         let mut latest = self.lock();
-        latest.status = plain;
+        if latest.fingerprint != fingerprint || !Arc::ptr_eq(&latest.setup, setup) {
+            (latest.fingerprint, latest.change_seen) = (fingerprint, Some(Instant::now()));
+        }
+        (latest.status, latest.resources) = (plain, Arc::new(resources));
         (latest.setup, latest.overview) = (Arc::clone(setup), Some((overview, looked)));
     }
+}
 
-    fn poll_details(&self) {
-        loop {
-            self.await_watcher();
-            std::thread::sleep(TICK);
-            let is_due = |(detail, kept): (&Detail, &mut CachedDetail)| {
-                let is_due =
-                    std::mem::take(&mut kept.is_wanted) && kept.read.is_none_or(|at| at.elapsed() >= DETAIL_INTERVAL);
-                is_due.then(|| {
-                    kept.read = Some(Instant::now());
-                    detail.clone()
-                })
-            };
-            let due: Vec<Detail> = self.details().iter_mut().filter_map(is_due).collect();
-            for detail in due {
-                let value = Arc::new(
-                    detail.read(&self.latest().setup).unwrap_or_else(|why| json!({"error": format!("{why:#}")})),
-                );
-                self.details().entry(detail).or_default().value = value;
-            }
-        }
+impl Latest {
+    fn note_run(&mut self) {
+        let now = Some(Instant::now());
+        (self.is_outdated, self.run_seen, self.change_seen) = (true, now, now);
     }
 }
 
-impl Detail {
-    fn read(&self, setup: &Setup) -> Result<Value> {
-        Ok(match self {
-            Self::Listing => json!(list::query(&setup.answers, &setup.connect_available_read_only()?)?),
-            Self::Graphs(subject) => graphs::read(&setup.connect_available_read_only()?, subject),
-            Self::Events => {
-                let (all, away) = events::query(setup, report::DAYS)?;
-                let [lines, people] = [false, true].map(|is_by_people| {
-                    latest(all.iter().filter(|it| ["run", "web"].contains(&it.kind) == is_by_people))
-                });
-                json!({"lines": lines, "people": people, "away": away})
-            }
-        })
-    }
-}
-
-/// The lines of the latest events, latest first. The limit applies to each person and activity separately, so that
-/// nobody can push another person's lines off the page, or hide their own changes behind harmless activity.
-fn latest<'a>(events: impl DoubleEndedIterator<Item = &'a Event>) -> Vec<[String; 2]> {
-    let mut counts = BTreeMap::new();
-    let has_room = |event: &&'a Event| {
-        let count = counts.entry((event.kind == "run", &event.actor)).or_insert(0);
-        *count += 1;
-        *count <= MAX_EVENTS
-    };
-    events.rev().filter(has_room).map(events::describe).collect()
+/// A text that changes with each run, each backup, and each change in the state of a node or a VM.
+fn fingerprint(status: &ClusterStatus) -> String {
+    let is_sign =
+        |name: &str| audit::LATEST.ends_with(name) || name.starts_with("backup-done-") || name == "backup-pruned";
+    let notes = status
+        .nodes
+        .each_ref()
+        .map(|node| Some(node.as_ref().ok()?.notes.iter().filter(|(name, _)| is_sign(name)).collect::<Vec<_>>()));
+    let vms: Vec<_> = status.vms.iter().map(|vm| (&vm.name, &vm.role, &vm.node, &vm.started)).collect();
+    format!("{notes:?} {vms:?}")
 }
 
 /// Loads the answers without resolving secrets, which monitoring does not need.
 fn load(source: &Source, global_options: &GlobalOptions, purpose: Purpose) -> Result<Arc<Setup>> {
     Ok(Arc::new(Setup::open(source, global_options.clone(), Secrets::Leave, purpose)?))
-}
-
-#[test]
-fn a_flood_pushes_only_its_own_kind_off_the_history() {
-    use crate::diagnosis::timeline::Activity;
-    let event = |person: &str, activity: Activity| Event {
-        time: jiff::Timestamp::UNIX_EPOCH,
-        kind: "run",
-        node: None,
-        vm: None,
-        text: format!("{person} {activity:?}"),
-        outage: None,
-        exit_code: None,
-        actor: Some((person.to_owned(), activity)),
-    };
-    let mut events = vec![event("ann", Activity::Attempt), event("bob", Activity::Change)];
-    events.extend(vec![event("bob", Activity::Attempt); 1000]);
-    let beyond_the_flood: Vec<_> = latest(events.iter()).into_iter().skip(MAX_EVENTS).map(|[_, text]| text).collect();
-    assert_eq!(beyond_the_flood, ["bob Change", "ann Attempt"]);
 }

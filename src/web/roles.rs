@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 
-use super::call::{Refusal, Reply, Request};
+use super::call::{Page, Refusal, Reply, Request, Resource};
 use crate::features::users::accounts::{Role, User};
 
 pub(super) const READ_ONLY: &str = "This page was started with --read-only.";
@@ -53,17 +53,34 @@ impl Person {
         let why = match request {
             Request::Forged => FORGED.to_owned(),
             _ if self.is_administrator() => return Ok(()),
-            Request::Overview(_)
-            | Request::Vm(..)
-            | Request::Node(..)
-            | Request::History
+            Request::Page(
+                Page::Overview
+                | Page::Vm(_)
+                | Page::Node(_)
+                | Page::Storage
+                | Page::Backups
+                | Page::History
+                | Page::Run(_)
+                | Page::Account,
+                _,
+            )
+            | Request::Resource(
+                Resource::Status
+                | Resource::Vms
+                | Resource::Vm(_)
+                | Resource::Snapshots(_)
+                | Resource::Nodes
+                | Resource::Pools
+                | Resource::Backups(_)
+                | Resource::Events(_),
+            )
             | Request::Logout
-            | Request::Status
             | Request::OpenApi
             | Request::Jobs
-            | Request::Job(_)
-            | Request::Run(_) => return Ok(()),
+            | Request::Job(_) => return Ok(()),
             _ if self.name.is_none() => READ_ONLY.to_owned(),
+            // A person sees only the person's own runs.
+            Request::Cancel(_) if self.user.role == Role::Operator => return Ok(()),
             Request::Console(_, vm) if self.operates(vm) => return Ok(()),
             Request::Console(_, vm) => format!("The consoles of {vm:?} are for its operators."),
             Request::Operation(_, id, values) => match OPERATOR_OPERATIONS.iter().find(|(known, _)| known == id) {

@@ -4,12 +4,13 @@ use axum::body::{Body, Bytes};
 use axum::extract::{DefaultBodyLimit, Form, Path, WebSocketUpgrade};
 use axum::http::header::CONTENT_LENGTH;
 use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::{MethodRouter, get, post, put};
 use axum::{Extension, Router, middleware};
 use http_body_util::BodyExt as _;
-use tokio::io::AsyncWriteExt as _;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::call::{Answer, Console, Refusal, Reply, Request, Stage};
+use super::call::{Answer, Connection, Console, Page, Refusal, Reply, Request, Resource, Stage};
 use super::forms::Values;
 use super::front::{Caller, Front};
 use super::{assets, guard, websocket};
@@ -19,11 +20,26 @@ const BODY_LIMIT: usize = 16 << 10;
 
 type Via = Extension<Caller>;
 
+/// The query string of a list that can be limited to one VM.
+#[derive(serde::Deserialize)]
+struct Filter {
+    vm: Option<String>,
+}
+
 pub(super) fn router(front: Front) -> Router {
     let plain = |request: Request| get(move |via: Via| via.0.ask(request));
     let numbered = |request: fn(usize) -> Request| get(move |via: Via, Path(id)| via.0.ask(request(id)));
-    let named = |request: fn(String, Values) -> Request| {
-        get(move |via: Via, Path(name), Form(query)| via.0.ask(request(name, query)))
+    let page = |page: Page| get(move |via: Via, Form(query)| via.0.ask(Request::Page(page, query)));
+    let named = |page: fn(String) -> Page| {
+        get(move |via: Via, Path(name), Form(query)| via.0.ask(Request::Page(page(name), query)))
+    };
+    let form = |request: fn(Values) -> Request| post(move |via: Via, Form(values)| via.0.ask(request(values)));
+    let cancel = || post(|via: Via, Path(id)| via.0.ask(Request::Cancel(id)));
+    let resource = |resource: Resource| plain(Request::Resource(resource));
+    let of_vm =
+        |resource: fn(String) -> Resource| get(move |via: Via, Path(vm)| via.0.ask(Request::Resource(resource(vm))));
+    let filtered = |resource: fn(Option<String>) -> Resource| {
+        get(move |via: Via, Form(Filter { vm })| via.0.ask(Request::Resource(resource(vm))))
     };
     let stage =
         |stage: Stage| post(move |via: Via, Path(id), Form(values)| via.0.ask(Request::Operation(stage, id, values)));
@@ -34,12 +50,19 @@ pub(super) fn router(front: Front) -> Router {
     };
     let api = |stage: Stage| post(move |via: Via, Path(id), body| operation(via.0, stage, id, body));
     let mut routes: Vec<(&str, MethodRouter)> = vec![
-        ("", get(|via: Via, Form(query)| via.0.ask(Request::Overview(query)))),
-        ("vm/{name}", named(Request::Vm)),
-        ("node/{name}", named(Request::Node)),
-        ("history", plain(Request::History)),
+        ("", page(Page::Overview)),
+        ("vm/{name}", named(Page::Vm)),
+        ("node/{name}", named(Page::Node)),
+        ("storage", page(Page::Storage)),
+        ("uploads/delete", form(Request::RemoveUploadFromPage)),
+        ("backups", page(Page::Backups)),
+        ("backups/files", form(Request::BackupFiles)),
+        ("backups/download", get(download)),
+        ("history", page(Page::History)),
+        ("settings", page(Page::Settings)),
         ("report", plain(Request::Report)),
-        ("runs/{id}", numbered(Request::Run)),
+        ("runs/{id}", numbered(|id| Request::Page(Page::Run(id), Values::new()))),
+        ("runs/{id}/cancel", cancel()),
         ("form/{operation}", stage(Stage::Form)),
         ("preview/{operation}", stage(Stage::Preview)),
         ("run/{operation}", stage(Stage::Run)),
@@ -53,9 +76,22 @@ pub(super) fn router(front: Front) -> Router {
         ("login", plain(Request::LoginPage).post(|via: Via, Form(values)| via.0.ask(Request::Login(values)))),
         ("logout", post(|via: Via| via.0.ask(Request::Logout))),
         ("api/openapi.json", plain(Request::OpenApi)),
-        ("api/status", plain(Request::Status)),
+        ("account", page(Page::Account)),
+        ("account/{change}", post(|via: Via, Path(change), Form(values)| via.0.ask(Request::Account(change, values)))),
+        ("users", page(Page::Users)),
+        ("users/{change}", post(|via: Via, Path(change), Form(values)| via.0.ask(Request::Users(change, values)))),
+        ("api/status", resource(Resource::Status)),
+        ("api/vms", resource(Resource::Vms)),
+        ("api/vms/{name}", of_vm(Resource::Vm)),
+        ("api/vms/{name}/snapshots", of_vm(Resource::Snapshots)),
+        ("api/nodes", resource(Resource::Nodes)),
+        ("api/pools", resource(Resource::Pools)),
+        ("api/backups", filtered(Resource::Backups)),
+        ("api/events", filtered(Resource::Events)),
+        ("api/users", resource(Resource::Users)),
         ("api/jobs", plain(Request::Jobs)),
         ("api/jobs/{id}", numbered(Request::Job)),
+        ("api/jobs/{id}/cancel", cancel()),
         ("api/preview/{operation}", api(Stage::DryRun)),
         ("api/run/{operation}", api(Stage::Job)),
         ("api/uploads", plain(Request::Uploads)),
@@ -83,6 +119,20 @@ async fn operation(caller: Caller, stage: Stage, id: String, body: Bytes) -> Rep
     caller
         .ask(Request::Operation(stage, id, fields.into_iter().map(|(name, value)| (name, value.to_string())).collect()))
         .await
+}
+
+/// Streams a file from a backup. If the broker stops before the empty last chunk, the response is aborted.
+async fn download(via: Via, Form(values): Form<Values>) -> Reply<Response> {
+    let (answer, connection) = via.open(Request::BackupDownload(values)).await?;
+    if answer.status != StatusCode::OK {
+        return Ok(answer.into_response());
+    }
+    let chunks = futures_util::stream::try_unfold(connection, |mut connection: Connection| async move {
+        let mut chunk = vec![0; connection.read_u32().await? as usize];
+        connection.read_exact(&mut chunk).await?;
+        std::io::Result::Ok((!chunk.is_empty()).then_some((chunk, connection)))
+    });
+    Ok(answer.into_response().map(|_| Body::from_stream(chunks)))
 }
 
 async fn upload(via: Via, Path(name): Path<String>, headers: HeaderMap, mut body: Body) -> Reply {

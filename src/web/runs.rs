@@ -4,11 +4,15 @@ use std::collections::VecDeque;
 use std::io::{self, BufRead as _, BufReader, PipeReader, Write};
 use std::process::Child;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
+use axum::http::StatusCode;
+use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
 
 use super::call::{Refusal, Reply};
 use super::roles::Person;
+use crate::exit;
 use crate::run::event::{Event, Sink as _};
 use crate::ui::report::plain::Plain;
 use crate::ui::report::words;
@@ -17,6 +21,8 @@ use crate::ui::report::words;
 const MAX_FINISHED_RUNS: usize = 50;
 /// How many lines of output are kept for each run.
 const LINES: usize = 1000;
+/// How long a request waits to learn whether its command is refused.
+const REFUSAL_WAIT: Duration = Duration::from_secs(20);
 
 #[derive(Debug, Clone, Default, Serialize)]
 pub(super) struct Run {
@@ -27,12 +33,21 @@ pub(super) struct Run {
     pub(super) process: u32,
     title: String,
     pub(super) command: String,
-    output: VecDeque<String>,
+    pub(super) output: VecDeque<String>,
     /// What the run is currently doing.
     activity: String,
     percent: Option<f64>,
     /// `None` until the run has ended.
-    exit_code: Option<i32>,
+    pub(super) exit_code: Option<i32>,
+    cancelled: bool,
+    /// The page that the browser opens after a success.
+    pub(super) next_page: Option<String>,
+    /// Whether the command has passed its checks, and has started an action.
+    #[serde(skip)]
+    pub(super) has_begun: bool,
+    /// Set before the process is reaped, after which its id may belong to another process.
+    #[serde(skip)]
+    is_ending: bool,
 }
 
 #[derive(Clone)]
@@ -58,6 +73,7 @@ impl Runs {
     }
 
     /// Assigns an id to a started run, and collects its output. `then` is called with the exit code when the run ends.
+    /// Returns as soon as the run has begun its first action or has ended.
     pub(super) fn follow(
         &self,
         run: Run,
@@ -67,16 +83,39 @@ impl Runs {
         let mut runs = self.lock();
         let id = runs.last().map_or(self.1, |last| last.lock().id) + 1;
         runs.retain(|run| run.lock().id + MAX_FINISHED_RUNS > id || run.is_unfinished());
-        let begun = Run { id, process: process.id(), ..run };
-        let run = SharedRun(Arc::new(Mutex::new(begun.clone())));
+        let run = SharedRun(Arc::new(Mutex::new(Run { id, process: process.id(), ..run })));
         runs.push(run.clone());
+        drop(runs);
+        let (started, since) = (run.clone(), Instant::now());
         std::thread::spawn(move || {
             run.clone().follow(output);
-            let code = process.wait().ok().and_then(|status| status.code()).unwrap_or(1);
+            run.lock().is_ending = true;
+            // A process that is cancelled before it handles signals has changed nothing.
+            let killed = if run.lock().cancelled { exit::INTERRUPTED } else { exit::STEP_FAILED };
+            let code = process.wait().ok().and_then(|status| status.code()).unwrap_or(killed.into());
             then(code);
             run.lock().exit_code = Some(code);
         });
-        begun
+        while since.elapsed() < REFUSAL_WAIT && started.is_unfinished() && !started.lock().has_begun {
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        started.lock().clone()
+    }
+
+    /// Has the effect of one Ctrl-C: the run stops as soon as that is safe. A second signal would end the run at once, so
+    /// none is sent.
+    pub(super) fn cancel(&self, id: usize, person: &Person) -> Reply<Run> {
+        self.get(id, person)?;
+        for shared in self.lock().iter().filter(|run| run.lock().id == id) {
+            let mut run = shared.lock();
+            if run.is_ending {
+                return Err(Refusal(StatusCode::CONFLICT, "This run has already ended.".to_owned()));
+            }
+            if !std::mem::replace(&mut run.cancelled, true) {
+                Pid::from_raw(run.process.try_into()?).map(|pid| kill_process(pid, Signal::TERM)).transpose()?;
+            }
+        }
+        self.get(id, person)
     }
 
     pub(super) fn get(&self, id: usize, person: &Person) -> Reply<Run> {
@@ -119,11 +158,15 @@ impl SharedRun {
         for line in BufReader::new(output).split(b'\n').map_while(Result::ok) {
             // Writing to memory can't fail.
             let Ok(event) = serde_json::from_slice::<Event>(&line) else {
-                let _ = self.write(&line);
+                // The advice to press Ctrl-C again does not apply here.
+                let _ = self.write(
+                    String::from_utf8_lossy(&line).split("; press Ctrl-C").next().unwrap_or_default().as_bytes(),
+                );
                 continue;
             };
             let _ = plain.event(&event);
             let mut run = self.lock();
+            run.has_begun |= matches!(event, Event::ActionStarting { .. } | Event::Waiting { .. });
             match event {
                 Event::ActionStarting { title, .. } => (run.activity, run.percent) = (title, None),
                 Event::Waiting { what, progress, .. } => {

@@ -11,10 +11,13 @@ use serde_json::{Value, json};
 
 use super::app::{App, RequestContext};
 use super::call::{Answer, Refusal, Reply};
+use super::details::{self, UPLOADS as FOLDER};
+use super::forms::Values;
+use crate::command::operation::node_named;
+use crate::node::Cmd;
 use crate::pair::device::bytes;
 use crate::run::audit::Topic;
 
-const FOLDER: &str = "/var/lib/hapair-uploads";
 const LARGEST: u64 = 256 << 30;
 /// The disk space in bytes that uploads must leave free for the node itself.
 const RESERVE: u64 = 1 << 30;
@@ -31,11 +34,10 @@ fn path(name: &str) -> Reply<PathBuf> {
     Ok(Path::new(FOLDER).join(name))
 }
 
-/// Describes an upload as JSON. `path` is the value to enter in a form.
 fn entry(app: &App, name: &str, size: u64) -> Value {
     let setup = app.poller.latest().setup;
     let node = setup.local().map_or("", |at| setup.answers.names()[at]);
-    json!({"name": name, "bytes": size, "size": bytes(size), "path": format!("{node}:{FOLDER}/{name}")})
+    details::upload(node, name, size)
 }
 
 pub(super) fn list(app: &App) -> Vec<Value> {
@@ -86,4 +88,22 @@ pub(super) fn remove(visit: &RequestContext<'_>, name: &str) -> Reply {
     fs::remove_file(path(name)?).map_err(|why| Refusal::not_found(format!("{name}: {why}")))?;
     visit.audit(Topic::Upload, &format!("has deleted the upload {name}"));
     Ok(Answer::json(StatusCode::OK, &json!(list(visit.app))))
+}
+
+/// Deletes an upload of either node, after a question that names the file.
+pub(super) fn remove_from_page(visit: &RequestContext<'_>, values: &Values) -> Reply {
+    let setup = visit.app.poller.latest().setup;
+    let [node, name] = ["node", "name"].map(|key| values.get(key).map_or("", String::as_str));
+    let (at, file) = (node_named(&setup.answers, node).map_err(|why| Refusal::invalid(why.0))?, path(name)?);
+    if !values.contains_key("confirm") {
+        let question = format!("Delete {name} from {node}? VMs that use the file have their own copy.");
+        return visit.app.confirm("uploads/delete", values, &question, "Delete");
+    }
+    let output = setup.connect_available(true)?.at(at).exec(&Cmd::write(["rm", "--", &file.to_string_lossy()]));
+    match output.map_err(|lost| Refusal(StatusCode::CONFLICT, format!("{node} {lost}")))? {
+        output if !output.ok() => return Err(Refusal::not_found(output.errors())),
+        _ => visit.audit(Topic::Upload, &format!("has deleted the upload {name} from {node}")),
+    }
+    visit.app.poller.refresh();
+    Ok(Answer::done())
 }

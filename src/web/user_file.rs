@@ -27,25 +27,35 @@ pub(super) fn read() -> Result<Users> {
     Users::parse(&if fs::exists(FILE)? { fs::read(FILE)? } else { Vec::new() })
 }
 
-/// Changes the file under a lock, and returns the result.
-fn update(change: impl FnOnce(&mut Users)) -> Result<Users> {
-    let folder = File::open(atomic::folder(Path::new(FILE)))?;
-    flock(&folder, FlockOperation::LockExclusive)?;
+/// Changes the file under a lock, unless `change` fails. Returns the new list and the result of `change`.
+pub(super) fn update<T, E: From<anyhow::Error>>(
+    change: impl FnOnce(&mut Users) -> Result<T, E>,
+) -> Result<(Users, T), E> {
+    let folder = lock()?;
     let old = read()?;
     let mut new = old.clone();
-    change(&mut new);
+    let result = change(&mut new)?;
     new.used_codes.forget_expired(jiff::Timestamp::now());
     if new != old {
-        atomic::write(Path::new(FILE), &serde_json::to_vec(&new)?, 0o600).with_context(|| format!("writing {FILE}"))?;
-        folder.sync_all()?;
+        write(&folder, &new).with_context(|| format!("writing {FILE}"))?;
     }
-    Ok(new)
+    Ok((new, result))
+}
+
+fn lock() -> Result<File> {
+    let folder = File::open(atomic::folder(Path::new(FILE)))?;
+    flock(&folder, FlockOperation::LockExclusive)?;
+    Ok(folder)
+}
+
+fn write(folder: &File, users: &Users) -> Result<()> {
+    atomic::write(Path::new(FILE), &serde_json::to_vec(users)?, 0o600)?;
+    Ok(folder.sync_all()?)
 }
 
 /// Adds another list to the file, and returns the result.
 pub(super) fn merge(other: &[u8]) -> Result<Users> {
-    let other = Users::parse(other)?;
-    update(|own| own.merge(other))
+    update(|own| Users::parse(other).map(|other| own.merge(other))).map(|(users, ())| users)
 }
 
 /// Whether the peer or root has confirmed the list since this node booted. An unconfirmed list may lack a lock-out.
@@ -81,10 +91,9 @@ impl Peer {
     /// Uses up a user's one-time code of this period. Returns whether this login is the only one that has used it, on either node.
     pub(super) fn use_code(self, name: &str, period: u64) -> Result<bool> {
         let login = crate::random::hex::<8>()?;
-        let mut is_unused = false;
         // Each node stores its login before it asks the other node. So of two simultaneous logins, at least one sees
         // the other.
-        update(|users| is_unused = users.used_codes.add(name, period, &login))?;
+        let (_, is_unused) = update(|users| anyhow::Ok(users.used_codes.add(name, period, &login)))?;
         if is_unused {
             self.exchange()?;
         }
@@ -92,7 +101,7 @@ impl Peer {
     }
 
     /// Merges the lists of both nodes. Returns the list that the peer has now, or `None` if it does not answer.
-    fn exchange(self) -> Result<Option<Users>> {
+    pub(super) fn exchange(self) -> Result<Option<Users>> {
         let (record, own) = (fs::read_to_string("/var/lib/hapair/record")?, read()?);
         let peer =
             record.lines().find_map(|line| line.strip_prefix("peer=")).filter(|_| !record.contains("\nsingle=alone"));

@@ -2,12 +2,13 @@ usage: hapair vm stop VM --force
 title: "Cut the power of {{ vm }}"
 why: |
   Forces off a guest that hangs. The guest gets no time to shut down, so what it has not synced is lost. The
-  VM stays off until you start it, and does not count as crashed.
+  VM stays off until you start it, and does not count as crashed. The command takes no lock, so it also works while
+  another run waits for the guest. If that run is `hapair vm restart`, it continues and starts the VM.
 refused:
   - a pool is full, because the stop would hang and the node would be fenced
   - the VM's node can't be reached, or is lost and has not been fenced yet
   - the cluster does not manage the VM, as in maintenance mode
-example: { limit: 900 }
+example: { limit: 900, stays_off: true }
 actions:
   - on: "{{ host }}"
     if: host
@@ -28,3 +29,5 @@ actions:
       args: ["{{ vm }}", "{{ kvm }}"]
       wait: "60"
   - include: vm-stop
+    if: stays_off
+summary: "{% if not stays_off %}The restart that is under way starts {{ vm }} again.{% endif %}"

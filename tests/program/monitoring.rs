@@ -69,9 +69,9 @@ fn dialogue(client: &mut impl BufRead, mut server: impl Write, replies: &[&str])
     heard
 }
 
-fn smtp(mut client: BufReader<&TcpStream>) -> String {
+fn smtp_for_two(mut client: BufReader<&TcpStream>) -> String {
     let server = *client.get_ref();
-    dialogue(&mut client, server, &MAIL)
+    dialogue(&mut client, server, &[&MAIL[..3], &["550 the first mailbox is gone"], &MAIL[3..]].concat())
 }
 
 fn http(client: BufReader<&TcpStream>) -> String {
@@ -102,15 +102,16 @@ fn send(alerts: &str) -> (i32, String) {
 
 #[test]
 fn a_message_arrives_by_mail_and_webhook() {
-    let [(mail_port, mail), (hook_port, hook), (beat_port, beat)] = [serve(smtp), serve(http), serve(http)];
+    let [(mail_port, mail), (hook_port, hook), (beat_port, beat)] = [serve(smtp_for_two), serve(http), serve(http)];
     let (code, said) = send(&format!(
-        "{{ mail: root@example.org, smtp: 'smtp://127.0.0.1:{mail_port}', webhook: 'http://127.0.0.1:{hook_port}/t0ken', \
+        "{{ mail: 'root@example.org,ann@example.org', smtp: 'smtp://127.0.0.1:{mail_port}', webhook: 'http://127.0.0.1:{hook_port}/t0ken', \
          heartbeat: 'http://127.0.0.1:{beat_port}/beat' }}"
     ));
     assert_eq!(code, 0, "{said}");
     let [mail, hook, beat] = [mail, hook, beat].map(|server| server.join().unwrap());
     assert!(
-        mail.contains("RCPT TO:<root@example.org>") && mail.contains("\r\nSubject: office: a test from a\r\n"),
+        mail.contains("RCPT TO:<root@example.org>\r\nRCPT TO:<ann@example.org>")
+            && mail.contains("\r\nSubject: office: a test from a\r\n"),
         "{mail}"
     );
     let (head, body) = hook.split_once("\r\n\r\n").unwrap();

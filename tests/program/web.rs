@@ -2,6 +2,8 @@
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types, clippy::print_stdout)]
 
 mod access;
+mod accounts;
+mod api;
 mod audit;
 mod bench;
 mod browser;
@@ -12,6 +14,7 @@ mod lab;
 mod machines;
 mod pages;
 mod refusals;
+mod routine;
 mod screenshots;
 mod server;
 pub(crate) mod simulated;

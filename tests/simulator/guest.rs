@@ -129,7 +129,7 @@ pub(crate) fn react(world: &mut World, node: usize) -> Result<()> {
             Some(Pause::Migration) => "state='paused' reason='migration'",
             Some(Pause::IoError) => "state='paused' reason='ioerror'",
         };
-        let status = format!("<domstatus {state}>\n{}</domstatus>\n", memory.xml);
+        let status = format!("<domstatus {state}>\n{}</domstatus>\n", as_libvirt_writes(&memory.xml));
         world.machines[node].publish(&format!("/run/libvirt/qemu/{name}.xml"), &status)?;
     }
     Ok(())
@@ -197,4 +197,13 @@ fn answer(world: &mut World, node: usize, name: &str, request: &[&str]) -> Optio
         _ => panic!("a simulated guest does not know the request {request:?}"),
     }
     Some(String::new())
+}
+
+/// libvirt converts the memory of a running guest to KiB, and adds the placement of its processors.
+fn as_libvirt_writes(xml: &str) -> String {
+    let converted = xml.split_once("<memory unit='MiB'>").and_then(|(before, rest)| {
+        let (mib, after) = rest.split_once('<')?;
+        Some(format!("{before}<memory unit='KiB'>{}<{after}", mib.parse::<u64>().ok()? << 10))
+    });
+    converted.unwrap_or_else(|| xml.to_owned()).replace("<vcpu>", "<vcpu placement='static'>")
 }

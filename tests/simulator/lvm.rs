@@ -11,6 +11,7 @@ use rustix::fs::SeekFrom;
 use serde::{Deserialize, Serialize};
 
 use crate::call::{Call, Options, Reply, unknown};
+use crate::clock::SECOND;
 use crate::drbd::Metadata;
 use crate::hardware::DISK_BYTES;
 use crate::machine::Machine;
@@ -43,6 +44,8 @@ struct Group {
 pub(crate) struct Volume {
     id: u64,
     group: String,
+    /// In seconds since 1970.
+    created: u64,
     pub(crate) bytes: u64,
     tags: BTreeSet<String>,
     /// DRBD's metadata, which is stored separately from the data but copied into snapshots with it.
@@ -147,7 +150,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
     let known = if call.program() == "vgremove" { "-f -q -y" } else { known };
     let (boot, options) = (call.boot(), call.options(known)?);
     boot.query(|world| {
-        let (id, machine) = (world.serial(), &mut world.machines[boot.node]);
+        let (id, created, machine) = (world.serial(), world.now() / SECOND, &mut world.machines[boot.node]);
         let lvm = &machine.disks.lvm;
         let words =
             options.operands.iter().copied().chain(options.get("--thinpool")).map(|it| it.trim_start_matches("/dev/"));
@@ -176,7 +179,9 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
             "pvcreate" | "pvremove" | "vgcreate" | "vgextend" | "vgremove" | "vgchange" => {
                 change_group(machine, call.program(), &options, group.unwrap_or_default())
             }
-            program => change(machine, program, &options, group.context("no volume group is named")?, &names, id),
+            program => {
+                change(machine, program, &options, group.context("no volume group is named")?, &names, (id, created))
+            }
         }
     })?
 }
@@ -220,7 +225,7 @@ fn change(
     options: &Options<'_>,
     group: &str,
     names: &[&str],
-    id: u64,
+    (id, created): (u64, u64),
 ) -> Result<Reply> {
     let (lvm, most) = (&mut machine.disks.lvm, DISK_BYTES / EXTENT * 99 / 100);
     match (program, &options.operands[..], names) {
@@ -242,7 +247,10 @@ fn change(
             }
             let origin = names.first().map(|origin| lvm.volumes[*origin].clone()).unwrap_or_default();
             let bytes = options.get("-V").map_or(Ok(origin.bytes), size)?;
-            lvm.volumes.insert(name.to_owned(), Volume { id, group: group.to_owned(), bytes, tags, drbd: origin.drbd });
+            lvm.volumes.insert(
+                name.to_owned(),
+                Volume { id, created, group: group.to_owned(), bytes, tags, drbd: origin.drbd },
+            );
             let new = file(machine, name);
             names
                 .first()
@@ -334,6 +342,10 @@ fn report(
         Ok(match (field, lvm.volumes.get(row)) {
             ("lv_name" | "pv_name", _) => row.to_owned(),
             ("lv_full_name", _) => format!("{group}/{row}"),
+            ("lv_time", volume) => {
+                let created = jiff::Timestamp::from_second(volume.map_or(0, |it| it.created).try_into()?)?;
+                created.strftime("%F %T +0000").to_string()
+            }
             ("vg_name", _) => group.to_owned(),
             ("vg_tags", _) => lvm.groups.get(group).map(|it| it.tag.clone()).unwrap_or_default(),
             ("vg_autoactivation", _) => if lvm.groups[group].is_manual { "" } else { "enabled" }.to_owned(),

@@ -133,6 +133,8 @@ forms! {
     VLAN: "a VLAN", Integer(1, 4094), net::vlan;
     MAC: "a MAC address", Pattern("^[0-9A-Fa-f]{2}([:-][0-9A-Fa-f]{2}){5}$"), value::mac;
     MAIL: "a mail address", Pattern("^[A-Za-z0-9._+=-]+@[A-Za-z0-9._+=-]+$"), net::mail_address;
+    MAILS: "mail addresses, separated by commas",
+        Pattern("^[A-Za-z0-9._+=-]+@[A-Za-z0-9._+=-]+( *, *[A-Za-z0-9._+=-]+@[A-Za-z0-9._+=-]+)*$"), net::mail_addresses;
     WEBHOOK_FORMAT: "a format", OneOf(&["auto", "json", "slack", "teams", "discord", "ntfy", "google-chat"]), |text| WEBHOOK_FORMAT.choice(text);
     VERIFY: "`monthly` or `never`", OneOf(&["monthly", "never"]), |text| VERIFY.choice(text);
     SCHEDULE: "`hourly`, `daily`, `weekly` or `never`", OneOf(&["hourly", "daily", "weekly", "never"]), |text| SCHEDULE.choice(text);

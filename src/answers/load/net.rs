@@ -275,3 +275,9 @@ pub(crate) fn mail_address(text: &str) -> Result<String, String> {
         _ => Err("is not one plain mail address; write it as root@example.org".to_owned()),
     }
 }
+
+/// One or more mail addresses, separated by commas.
+pub(crate) fn mail_addresses(text: &str) -> Result<Vec<String>, String> {
+    let addresses: Result<_, _> = text.split(',').map(|address| mail_address(address.trim())).collect();
+    addresses.map_err(|why| format!("{why}, and separate several addresses with commas"))
+}

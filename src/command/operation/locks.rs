@@ -21,6 +21,17 @@ use crate::run::setup::Setup;
 /// The pause between two attempts to reacquire the locks.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
+/// How a run treats the locks of another run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Precedence {
+    /// The run is refused.
+    Normal,
+    /// The run takes the locks, which stops the other run.
+    Seizes,
+    /// The run takes no locks.
+    Beside,
+}
+
 pub(super) struct RunLocks<'a> {
     pub(super) setup: &'a Setup,
     pub(super) options: &'a Options<'a>,
@@ -32,8 +43,7 @@ pub(super) struct RunLocks<'a> {
     pub(super) lost: Option<At>,
     pub(super) edit: Option<Edit<'a>>,
     pub(super) keys: Option<&'a Secrets>,
-    /// Whether the run seizes the locks from any other run.
-    pub(super) is_urgent: bool,
+    pub(super) precedence: Precedence,
     /// Whether the run changes nothing after its job has ended, and so need not reacquire the locks.
     pub(super) ends_with_job: bool,
     /// Whether the run can do without the locks: it only starts jobs, which the nodes' timers also do without a lock,
@@ -79,7 +89,7 @@ impl RunLocks<'_> {
     }
 
     fn catches_up(&self) -> Option<&Pair> {
-        self.both.filter(|_| !self.is_urgent && self.setup.has_to_catch_up())
+        self.both.filter(|_| self.precedence == Precedence::Normal && self.setup.has_to_catch_up())
     }
 
     fn commit(&self, next: &Setup) -> Result<(), Failure> {
@@ -110,11 +120,11 @@ impl RunLocks<'_> {
 impl Locks for RunLocks<'_> {
     fn take(&self) -> Result<(), Failure> {
         self.has_begun.store(true, Ordering::SeqCst);
-        if self.is_urgent {
+        if self.precedence == Precedence::Seizes {
             self.claim.seize();
             return Ok(());
         }
-        if self.needs_no_lock && self.catches_up().is_none() {
+        if self.precedence == Precedence::Beside || self.needs_no_lock && self.catches_up().is_none() {
             self.claim.announce();
             return Ok(());
         }

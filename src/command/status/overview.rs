@@ -5,18 +5,19 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::{Drift, StatusReport, complete_advice, figures, text};
-use crate::answers::{Layout, Vm};
+use crate::answers::Layout;
 use crate::diagnosis::status::ClusterStatus;
 use crate::diagnosis::status::guest::GuestState;
 use crate::diagnosis::status::node::NodeStatus;
 use crate::diagnosis::status::notice::Notice;
-use crate::diagnosis::status::problem::Problem;
+use crate::diagnosis::status::problem::{Kind, Problem};
 use crate::diagnosis::status::proof::{FencingTestStatus, State};
 use crate::diagnosis::status::under_way::Activity;
 use crate::diagnosis::status::vm::{Downtime, VmStatus};
 use crate::features::{self, Panel};
 use crate::node::At;
 use crate::pair::cluster::NodeView;
+use crate::pair::device::bytes;
 use crate::pair::drbd::mirror::{Mirror, Replica};
 use crate::pair::metrics::{Usage, round_to_u64};
 use crate::run::setup::Setup;
@@ -82,6 +83,7 @@ fn figures_of(usage: Usage) -> [Figure; 4] {
 #[derive(Debug, Serialize)]
 pub struct Overview {
     verdict: Graded,
+    failover_in_progress: bool,
     /// Whether each VM has its own mirror, which makes snapshots, rollbacks and growing possible.
     per_vm: bool,
     /// The optional sections that the answers have.
@@ -132,11 +134,6 @@ pub(in crate::command) struct VmOverview {
     since: Option<String>,
     pub(in crate::command) mobility: Graded,
     pub(in crate::command) mirror: Graded,
-    memory: Option<String>,
-    disks: Vec<String>,
-    disk_numbers: Vec<u32>,
-    /// The bridge of each network interface.
-    cards: Vec<String>,
     /// The rows that the features add to their cards.
     rows: BTreeMap<&'static str, Vec<(&'static str, Graded)>>,
     pending: Vec<String>,
@@ -161,14 +158,15 @@ impl Overview {
         } else {
             Grade::good_if(status.problems.is_empty(), Grade::Warning)
         };
+        let failover_in_progress = status.outage().is_some_and(|outage| outage.failover_in_progress);
         let problem = |cause: &Problem| {
+            let mut shown = cause.clone();
+            // Overriding the fencing can destroy data, and is not needed while the fencing is under way.
+            shown.remedies.retain(|_| !failover_in_progress || cause.kind != Kind::NodeUnclean);
             let follows = status.problems.iter().filter(|problem| problem.because == Some(cause.as_cause()));
-            ProblemOverview {
-                cause: cause.clone(),
-                consequences: follows.map(|problem| problem.what.clone()).collect(),
-            }
+            ProblemOverview { cause: shown, consequences: follows.map(|problem| problem.what.clone()).collect() }
         };
-        let vms = status.vms.iter().map(|vm| of_vm(status, answers.names(), answers.vm(&vm.name), vm));
+        let vms = status.vms.iter().map(|vm| of_vm(status, answers.names(), vm));
         let mut nodes = At::BOTH.map(|at| of_node(status, answers.names()[at], at));
         if let ([first, second], true) = (&mut nodes, answers.is_single()) {
             first.loss = Grade::Warning.with(format!("if {} is lost: so are its VMs", first.name));
@@ -179,6 +177,7 @@ impl Overview {
         panels.sort_by_key(|panel| panel.loss.is_some());
         Self {
             verdict: grade.with(text::headline(&shown)),
+            failover_in_progress,
             per_vm: answers.storage.layout == Layout::DrbdPerVm,
             sections: features::sections().filter(|it| (it.is_set)(answers)).map(|it| it.key).collect(),
             under_way: status.under_way.clone(),
@@ -230,7 +229,7 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
     let memory = node.and_then(|node| node.memory).map(|memory| Gauge {
         label: "Memory".to_owned(),
         percent: (memory.total_mib.saturating_sub(memory.free_mib) * 100).checked_div(memory.total_mib).unwrap_or(0),
-        text: format!("{} of {} free", size(memory.free_mib), size(memory.total_mib)),
+        text: format!("{} of {} free", bytes(memory.free_mib << 20), bytes(memory.total_mib << 20)),
     });
     let sample = node.and_then(NodeStatus::sample).unwrap_or_default();
     let cpu = sample.node.map(|usage| Gauge {
@@ -279,8 +278,9 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
     }
 }
 
-fn size(mib: u64) -> String {
-    if mib < 10 << 10 && !mib.is_multiple_of(1 << 10) { format!("{mib} MiB") } else { format!("{} GiB", mib >> 10) }
+/// Formats a size without rounding it, so that the page agrees with `vm show`.
+pub fn size(mib: u64) -> String {
+    if mib.is_multiple_of(1 << 10) { format!("{} GiB", mib >> 10) } else { format!("{mib} MiB") }
 }
 
 /// Grades each Corosync link by the worse of its two ends.
@@ -326,12 +326,7 @@ fn fencing(status: &ClusterStatus) -> Graded {
     }
 }
 
-pub(in crate::command) fn of_vm(
-    status: &ClusterStatus,
-    names: [&str; 2],
-    own: Option<&Vm>,
-    vm: &VmStatus,
-) -> VmOverview {
+pub(in crate::command) fn of_vm(status: &ClusterStatus, names: [&str; 2], vm: &VmStatus) -> VmOverview {
     let host = At::BOTH.into_iter().find(|at| vm.node.as_deref() == Some(names[*at]));
     // Until a lost node is fenced, Pacemaker keeps reporting its VMs as started.
     let is_silent = |at: At| status.nodes[at].is_err() || member(status, names[at]).is_some_and(|node| node.unclean);
@@ -374,9 +369,5 @@ pub(in crate::command) fn of_vm(
             .into_iter()
             .flat_map(figures_of)
             .collect(),
-        memory: vm.memory_mib.map(size),
-        disks: own.into_iter().flat_map(Vm::disks).map(|disk| size(disk.bytes >> 20)).collect(),
-        disk_numbers: own.into_iter().flat_map(Vm::numbered_disks).map(|(number, _)| number + 1).collect(),
-        cards: own.into_iter().flat_map(Vm::interfaces).map(|card| card.bridge.clone()).collect(),
     }
 }

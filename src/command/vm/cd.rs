@@ -1,11 +1,15 @@
-//! The CD in a VM's drive is identified by its checksum, because a file can be replaced by another with the same name.
+//! A VM's CDs. The CD in the drive is identified by its checksum, because a file can be replaced by another with the same name.
 
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use sha2::{Digest as _, Sha256};
 
-use crate::answers::edit;
+use crate::answers::load::value::is_url;
+use crate::answers::{Download, edit};
+use crate::exit;
 use crate::node::Cmd;
+use crate::run::download;
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
 
@@ -27,6 +31,25 @@ pub(super) fn with_checksum(setup: &Setup, text: &str, place: usize) -> Result<S
     };
     let what = format!("{}: {} can't be read: {why}", vm.name, cd.written(&next.answers.nodes));
     Err(refused(None, what, "make the file readable, and run the same command again").into())
+}
+
+/// Downloads the ISOs that are URLs, and calls `add` with the paths of all ISOs. The downloads are deleted once `add` has
+/// succeeded, because both nodes have a copy by then.
+pub(super) fn with_downloads(
+    setup: &Setup,
+    isos: &[String],
+    add: impl FnOnce(Vec<String>) -> Result<u8>,
+) -> Result<u8> {
+    let path = |url: &String| setup.state.join(format!("downloads/{:.32x}.iso", Sha256::digest(url)));
+    let urls = || isos.iter().filter(|iso| is_url(iso));
+    urls().try_for_each(|url| download::fetch(&Download { url: url.clone(), sha256: None }, &path(url)))?;
+    let local = |iso: &String| if is_url(iso) { path(iso).display().to_string() } else { iso.clone() };
+    let result = add(isos.iter().map(local).collect());
+    // After an interruption, `hapair install` still needs the files. A refused file may be an error page.
+    if !matches!(result, Ok(code) if code != exit::DONE) {
+        urls().for_each(|url| drop(std::fs::remove_file(path(url))));
+    }
+    result
 }
 
 /// Returns the answers `text` without the CD of the VM at index `place`.

@@ -79,6 +79,11 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
                 written = with_vm(&named, number, &keys)?;
             }
             if !options.dry_run {
+                if files.iso.iter().any(|iso| load::value::is_url(iso)) {
+                    return super::cd::with_downloads(setup, &files.iso, |iso| {
+                        run(setup, vm, &VmEdit::Add(given.clone(), Files { iso, ..files.clone() }), options)
+                    });
+                }
                 measure::download_images(next.answers.vms[number].disks())?;
             }
             let existing = existing::read(&next, &next.answers.vms[number], &keys)?;

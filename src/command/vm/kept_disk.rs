@@ -3,12 +3,15 @@
 //! A new VM inherits either nothing from an earlier VM of the same name, or both that VM's disk and its id. It inherits
 //! them only if no other source is specified for the content of its disks.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Result, ensure};
 
 use crate::answers::{Image, Vm};
 use crate::command::operation::{Consent, Operation, Options, Runner};
 use crate::exit::WrongUsage;
 use crate::node::{Output, Pair};
+use crate::pair::lvm::{self, Lvm};
 use crate::pair::vm_id::VmId;
 use crate::plan::vm::{delete_disk_plan, disk_exists_query};
 use crate::run::failure::{Failure, refused, unanswered};
@@ -19,6 +22,24 @@ use crate::run::setup::Setup;
 pub(crate) fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
     let read = disk_exists_query(&setup.answers, vm);
     Ok(pair.read_one([&read, &read]).map_err(unanswered(pair))?.iter().any(Output::ok))
+}
+
+/// The disks in the pools that belong to no VM of the answers: for each former VM, the total size in bytes.
+pub(crate) fn all(setup: &Setup, pair: &Pair) -> Result<BTreeMap<String, u64>> {
+    let mut kept = BTreeMap::new();
+    for output in pair.read_one([&lvm::query(), &lvm::query()]).map_err(unanswered(pair))? {
+        let (found, mut sizes) = (Lvm::parse(&output), BTreeMap::<String, u64>::new());
+        for volume in &found.volumes {
+            let Some(name) = volume.name.strip_prefix("vm-") else { continue };
+            // Any other name with a `+` is a snapshot of a VM whose own name begins with `vm-`.
+            let vm = name.split_once("+volume_").map_or(name, |(vm, _)| vm);
+            if !vm.contains('+') && setup.answers.vm(vm).is_none() {
+                *sizes.entry(vm.to_owned()).or_default() += volume.bytes;
+            }
+        }
+        kept.extend(sizes);
+    }
+    Ok(kept)
 }
 
 /// Whether the disks of this name belong to an import that has not been cut over.

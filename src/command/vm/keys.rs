@@ -41,10 +41,18 @@ pub(super) fn complete(
     for (_, value) in keys.iter_mut().filter(|(key, _)| key == "from" || key == "cd") {
         *value = load::with_machine(value);
     }
-    keys.extend(files.iso.iter().enumerate().map(|(index, iso)| (format!("iso[{index}]"), load::with_machine(iso))));
+    // An ISO from a URL gets its key once it has been downloaded.
+    let isos = files.iso.iter().filter(|iso| !value::is_url(iso));
+    keys.extend(isos.enumerate().map(|(index, iso)| (format!("iso[{index}]"), load::with_machine(iso))));
     let mut public = Vec::new();
-    for path in &files.ssh_keys {
-        public.extend(load::public_keys(path).map_err(|why| WrongUsage(format!("--ssh-key {why}")))?);
+    for key in &files.ssh_keys {
+        // The data of every OpenSSH key begins with these characters.
+        let found = if key.contains(" AAAA") {
+            load::public_key::parse(key).map(|key| vec![key]).map_err(|why| format!("--ssh-key: {why}"))
+        } else {
+            load::public_keys(key).map_err(|why| format!("--ssh-key {why}"))
+        };
+        public.extend(found.map_err(WrongUsage)?);
     }
     keys.extend(public.into_iter().enumerate().map(|(index, key)| (format!("cloud_init.ssh_keys[{index}]"), key)));
     let user_data = files.user_data.as_deref().map(|path| {
@@ -138,6 +146,10 @@ mod tests {
         };
         let expected = format!("from=https://example.org/a.qcow2 cloud_init.ssh_keys[0]={KEY} memory=2G bridge=br0");
         assert_eq!(with(&format!("\u{feff}# mine\r\n{KEY}\r\n\r\n"), &["br0"]), Ok(expected));
+        let pasted =
+            |key: &str| completed(&[], &Files { ssh_keys: vec![key.to_owned()], ..Files::default() }, &["br0"]);
+        assert!(pasted(KEY).is_ok_and(|keys| keys.contains(KEY)));
+        assert!(pasted(&KEY[..50]).is_err_and(|why| why.contains("incomplete")));
         assert!(with(KEY, &["br0", "br1"]).is_err_and(|why| why.contains("--bridge")));
         let private = with("-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXk\n", &["br0"]).expect_err("private");
         assert!(private.contains("a private key") && !private.contains("b3Blbn"), "{private}");

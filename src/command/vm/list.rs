@@ -1,8 +1,10 @@
 //! `hapair vm list`: takes one round trip to each node, and works while one node is down.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use anyhow::Result;
+use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::answers::{Answers, HypervisorKind, Layout};
@@ -69,6 +71,7 @@ impl Row<'_> {
 pub(super) struct Snapshot<'a> {
     name: String,
     node: &'a str,
+    taken: Option<Timestamp>,
 }
 
 /// Prints the VMs: where each runs, its snapshots and its addresses.
@@ -115,7 +118,7 @@ pub fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failu
 pub fn reads(answers: Option<&Answers>) -> Reads {
     let mut reads = vec![("cluster", Cmd::read(CRM_MON)), ("frozen", Cmd::read_sh(FROZEN, [""; 0]))];
     if answers.is_none_or(|it| it.storage.layout == Layout::DrbdPerVm) {
-        reads.push(("volumes", Cmd::read(["lvs", "--noheadings", "-o", "lv_full_name"])));
+        reads.push(("volumes", Cmd::read(["lvs", "--noheadings", "-o", "lv_full_name,lv_time"])));
     }
     if answers.is_none_or(|it| it.hypervisor.kind == HypervisorKind::Kvm) {
         reads.push(("addresses", Cmd::read_sh(include_str!("addresses.sh"), [""; 0])));
@@ -158,8 +161,13 @@ fn query_rest<'a>(answers: &'a Answers, pair: &Pair, ahead: &[Option<Outputs>; 2
             other => other,
         });
         let mut snapshots = Vec::new();
-        for (node, pool) in &pools {
-            snapshots.extend(pool.snapshots(name).map(|label| Snapshot { name: label.to_owned(), node }));
+        for (node, (pool, created)) in &pools {
+            let taken = |label: &str| created.get(&lvm::snapshot(name, label, 0)).copied();
+            snapshots.extend(pool.snapshots(name).map(|label| Snapshot {
+                name: label.to_owned(),
+                node,
+                taken: taken(label),
+            }));
         }
         vms.push(Row {
             name: name.to_owned(),
@@ -172,18 +180,34 @@ fn query_rest<'a>(answers: &'a Answers, pair: &Pair, ahead: &[Option<Outputs>; 2
     Ok(Listing { vms, unreachable: down })
 }
 
-/// Builds a pool that contains only the names of its volumes. Their usage would cost one kernel query per volume.
-fn pool(names: &Output) -> Lvm {
-    let volume = |full_name: &str| {
-        let (group, name) = full_name.split_once('/')?;
-        Some(Volume { name: name.to_owned(), pool: lvm::pool_of(group)?.to_owned(), ..Volume::default() })
-    };
-    Lvm { volumes: names.text().split_whitespace().filter_map(volume).collect(), ..Lvm::default() }
+/// Builds a pool that contains only the names of its volumes, and returns it with the time at which each volume was
+/// created. The volumes' usage would cost one kernel query per volume.
+fn pool(listed: &Output) -> (Lvm, BTreeMap<String, Timestamp>) {
+    let (mut pool, mut created) = (Lvm::default(), BTreeMap::new());
+    for line in listed.text().lines().map(str::trim) {
+        let (full_name, time) = line.split_once(' ').unwrap_or((line, ""));
+        let Some((group, name)) = full_name.split_once('/') else { continue };
+        let Some(own) = lvm::pool_of(group) else { continue };
+        pool.volumes.push(Volume { name: name.to_owned(), pool: own.to_owned(), ..Volume::default() });
+        created.extend(Timestamp::strptime("%F %T %z", time.trim()).ok().map(|time| (name.to_owned(), time)));
+    }
+    (pool, created)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn volumes_are_listed_with_their_times() {
+        let text = "  hapair/web+old    2027-01-09 13:00:00 +0100\n  hapair_slow/vm-web\n  system/root 2026-01-01 00:00:00 +0000\n";
+        let (pool, created) = pool(&Output { stdout: text.into(), ..Output::default() });
+        assert_eq!(
+            pool.volumes.iter().map(Volume::full_name).collect::<Vec<_>>(),
+            ["hapair/web+old", "hapair_slow/vm-web"]
+        );
+        assert_eq!(format!("{created:?}"), r#"{"web+old": 2027-01-09T12:00:00Z}"#);
+    }
 
     #[test]
     fn only_real_addresses_of_this_guest_are_listed() {

@@ -13,7 +13,7 @@ use crate::ui::report::{Format, style::Style};
 use crate::ui::theme::Theme;
 
 /// Returns the bridges that occur in the answers, without duplicates.
-pub(super) fn bridges(answers: &Answers) -> Vec<&str> {
+pub(crate) fn bridges(answers: &Answers) -> Vec<&str> {
     let used = answers.vms.iter().flat_map(Vm::interfaces).map(|card| card.bridge.as_str());
     crate::plan::unique(answers.networks.iter().map(|network| network.bridge.as_str()).chain(used))
 }

@@ -39,7 +39,7 @@ pub fn run(setup: &Setup, name: &str, format: Format) -> Result<()> {
     let row = listing.row(name).ok_or_else(|| super::unknown(setup, name))?;
     let status = ClusterStatus::query(answers, &pair);
     let vm = status.vms.iter().find(|vm| vm.name == name).ok_or_else(|| super::unknown(setup, name))?;
-    let seen = of_vm(&status, answers.names(), answers.vm(name), vm);
+    let seen = of_vm(&status, answers.names(), vm);
     let mut all = vec![
         property("name", name, "name", name),
         property("state", &seen.state.text, "state", &seen.state.text),

@@ -133,9 +133,8 @@ pub(super) fn problems(seen: CheckContext<'_>) -> Vec<Problem> {
                 "{vm} did not shut down in time on {name}, so its power was cut: what it had not synced is lost. Check its \
                  file systems, and that it reacts to the power button"
             );
-            let dismiss = format!("rm -f /run/hapair/forced-stop-{vm}");
             let problem = Problem::new(Kind::VmForcedStop, Some(name), what).about(vm);
-            found.push(problem.remedy(name, dismiss, "none: it dismisses this report"));
+            found.push(problem.hapair(&format!("recover dismiss {vm}"), "none: it dismisses this report"));
         }
     }
     found

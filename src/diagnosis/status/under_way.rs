@@ -115,7 +115,7 @@ pub fn is_caused_by(command: &str, status: &ClusterStatus, problem: &Problem) ->
         ["node", _, node] | ["update" | "upgrade" | "watchdog" | "prove", node] => {
             is_away(node) || has(Property::PeerAway) || has(Property::VmChange)
         }
-        ["install" | "step" | "witness" | "update", ..] | ["config", "edit"] => {
+        ["install" | "step" | "witness" | "update", ..] | ["config", "edit" | "set"] => {
             // The fencing test switches each node off once.
             let mut open =
                 status.fencing.proved.iter().filter(|it| !matches!(it.state, State::Proved | State::Skipped));

@@ -11,9 +11,9 @@ use crate::answers::written::File;
 /// Where alerts are sent. URLs often contain a token or a password, so all URLs are treated as secrets.
 #[derive(Debug, Clone, Serialize)]
 pub struct Alerts {
-    /// The recipient of mails.
+    /// The recipients of mails, separated by a comma and a space.
     pub mail: Option<String>,
-    /// The sender of mails; `None` uses the recipient's address.
+    /// The sender of mails; `None` uses the first recipient's address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The mail server; `None`: the nodes' own `sendmail`.
@@ -80,7 +80,7 @@ impl Reader<'_> {
         }
         let format = self.one_of(&section, "format", &form::WEBHOOK_FORMAT);
         Some(Alerts {
-            mail: self.take(&section, "mail", net::mail_address),
+            mail: self.take(&section, "mail", net::mail_addresses).map(|all| all.join(", ")),
             from: self.take(&section, "from", net::mail_address),
             smtp: self.url(&section, "smtp", "smtp"),
             webhook: self.url(&section, "webhook", "http"),

@@ -13,15 +13,15 @@ pub(super) static FIELDS: &[Field] = &[
     ),
     text(
         "alerts.mail",
-        &form::MAIL,
+        &form::MAILS,
         Optional,
-        "The email address that receives an alert for each change in the pair's health.",
+        "The email addresses that receive an alert for each change in the pair's health, separated by commas.",
     ),
     text(
         "alerts.from",
         &form::MAIL,
         Optional,
-        "The sender address of alert emails. The default is the address in `alerts.mail`.",
+        "The sender address of alert emails. The default is the first address in `alerts.mail`.",
     ),
     secret(
         "alerts.smtp",

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use serde_json::json;
 
-use self::choice::{catalog, with_install};
+use self::choice::{Owner, catalog, with_install};
 use super::catalog::{SavedBackup, consistency};
 use super::job_results::results;
 use super::protocol::{Job, PROGRAM, RepositoryChoice};
@@ -67,6 +67,38 @@ fn describe(saved: &SavedBackup) -> String {
     )
 }
 
+type VmIds<'a> = BTreeMap<&'a str, VmId>;
+
+/// Returns the backups of all VMs or of one, this pair's identity, and the ids of the pair's VMs that have those names.
+fn query<'a>(
+    setup: &'a Setup,
+    pair: &Pair,
+    vm: Option<&str>,
+    which: RepositoryChoice,
+) -> Result<(Vec<SavedBackup>, Owner<'a>, VmIds<'a>)> {
+    let (mut all, owner) = catalog(setup, pair, which)?;
+    all.retain(|saved| vm.is_none_or(|vm| saved.vm == vm));
+    let listed = setup.answers.vms.iter().map(|vm| vm.name.as_str()).filter(|vm| all.iter().any(|it| it.vm == *vm));
+    let ids = listed.map(|vm| (vm, VmId::recorded(pair, vm))).collect();
+    Ok((all, owner, ids))
+}
+
+/// Returns all backups, oldest first. The flag says whether a backup is of a VM that the pair has now, and not of a removed
+/// VM or of another pair's VM.
+pub fn all_with_presence(setup: &Setup, which: RepositoryChoice) -> Result<Vec<(SavedBackup, bool)>> {
+    let (all, owner, ids) = query(setup, &setup.connect_available_read_only()?, None, which)?;
+    // VMs that were created before hapair gave out ids all have the same id.
+    let is_present = |it: &SavedBackup| {
+        ids.get(it.vm.as_str()) == Some(&it.vm_id)
+            && (owner.owns(it) || owner.is_namesake(it) || it.vm_id != VmId::default())
+    };
+    Ok(all
+        .into_iter()
+        .map(|saved| (is_present(&saved), saved))
+        .map(|(is_present, saved)| (saved, is_present))
+        .collect())
+}
+
 /// Prints the backups in the repository, or those of one VM.
 ///
 /// # Errors
@@ -74,10 +106,7 @@ fn describe(saved: &SavedBackup) -> String {
 pub fn list(setup: &Setup, vm: Option<&str>, which: RepositoryChoice, format: Format) -> Result<u8> {
     configured(setup)?;
     let pair = setup.connect_available_read_only()?;
-    let (mut all, owner) = catalog(setup, &pair, which)?;
-    all.retain(|saved| vm.is_none_or(|vm| saved.vm == vm));
-    let listed = setup.answers.vms.iter().map(|vm| vm.name.as_str()).filter(|vm| all.iter().any(|it| it.vm == *vm));
-    let ids: BTreeMap<&str, VmId> = listed.map(|vm| (vm, VmId::recorded(&pair, vm))).collect();
+    let (all, owner, ids) = query(setup, &pair, vm, which)?;
     let is_earlier = |it: &SavedBackup| owner.owns(it) && ids.get(it.vm.as_str()).is_some_and(|id| *id != it.vm_id);
     let row = |it: &SavedBackup| {
         [

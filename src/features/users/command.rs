@@ -41,38 +41,38 @@ pub enum UserCommand {
 }
 
 /// The settings of a user.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub struct Settings {
     /// Name of the user
     #[arg(value_parser = name)]
-    name: String,
+    pub(crate) name: String,
     /// What the user may do [default for a new user: viewer]
     #[arg(long, value_enum)]
-    role: Option<Role>,
+    pub(crate) role: Option<Role>,
     /// The complete list of an operator's VMs, such as web,db
     #[arg(long, value_delimiter = ',')]
-    vms: Vec<String>,
+    pub(crate) vms: Vec<String>,
     /// Ask for a new password; without a terminal, read it from standard input
     #[arg(long)]
-    password: bool,
+    pub(crate) password: bool,
     /// Print a new key for an authenticator app, and require its codes at each login; =false removes the key
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    totp: Option<bool>,
+    pub(crate) totp: Option<bool>,
     /// Refuse the user's password and tokens; =false accepts them again
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    locked: Option<bool>,
+    pub(crate) locked: Option<bool>,
     /// Print a new token for a program, replacing any token with the same label
     #[arg(long, value_name = "LABEL", value_parser = name)]
-    token: Option<String>,
+    pub(crate) token: Option<String>,
     /// Number of days for which the new token is valid
     #[arg(long, value_name = "COUNT", default_value_t = 365, requires = "token")]
-    days: u16,
+    pub(crate) days: u16,
     /// Remove a token
     #[arg(long, value_name = "LABEL")]
-    revoke: Option<String>,
+    pub(crate) revoke: Option<String>,
 }
 
-fn name(text: &str) -> Result<String, String> {
+pub(crate) fn name(text: &str) -> Result<String, String> {
     let is_plain = text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "._-".contains(c));
     (is_plain && text.len() <= 32 && text.starts_with(char::is_alphabetic))
         .then(|| text.to_owned())
@@ -83,30 +83,23 @@ fn name(text: &str) -> Result<String, String> {
 pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) -> Result<u8> {
     let pair = setup.connect_available(!dry_run)?;
     let (mut users, nodes) = read(&pair)?;
-    let known = |name: &str| {
-        users
-            .get(name)
-            .cloned()
-            .ok_or_else(|| WrongUsage(format!("there is no user {name}; `hapair user list` shows them")))
-    };
-    let (name, (user, new_secrets)) = match command {
+    let new_secrets = match command {
         UserCommand::List => return list(&users, format),
         UserCommand::Confirm => return confirm(&nodes, &users, dry_run, format),
         UserCommand::Add(new) => {
             let taken = WrongUsage(format!("there is already a user {}; use `hapair user change`", new.name));
-            ensure!(known(&new.name).is_err(), taken);
-            (&new.name, new.apply(setup, User::default(), !dry_run && (new.password || new.token.is_none()))?)
+            ensure!(users.get(&new.name).is_none(), taken);
+            let password = (!dry_run && (new.password || new.token.is_none())).then_some(|| ask_password(&new.name));
+            new.apply(setup, &mut users, password)?
         }
         UserCommand::Change(new) => {
             let why = "nothing to change; add --password to set a new password, or one of --role, --vms, --totp, --locked, --token and --revoke";
             ensure!(!new.is_empty(), WrongUsage(why.to_owned()));
-            (&new.name, new.apply(setup, known(&new.name)?, !dry_run && new.password)?)
+            known(&users, &new.name)?;
+            new.apply(setup, &mut users, (!dry_run && new.password).then_some(|| ask_password(&new.name)))?
         }
-        UserCommand::Remove { name } => {
-            (name, known(name).map(|_| (User { is_removed: true, ..User::default() }, Vec::new()))?)
-        }
+        UserCommand::Remove { name } => remove(&mut users, name).map(|()| Vec::new())?,
     };
-    users.set(name, user);
     if dry_run {
         print_message("Nothing was changed. The users would be:");
         return list(&users, format);
@@ -122,6 +115,16 @@ pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) 
         print(&new_secrets.into_iter().map(|(_, text)| text + "\n").collect::<String>())?;
     }
     Ok(exit::DONE)
+}
+
+pub(crate) fn known<'a>(users: &'a Users, name: &str) -> Result<&'a User, WrongUsage> {
+    users.get(name).ok_or_else(|| WrongUsage(format!("there is no user {name}; `hapair user list` shows them")))
+}
+
+pub(crate) fn remove(users: &mut Users, name: &str) -> Result<(), WrongUsage> {
+    known(users, name)?;
+    users.set(name, User { is_removed: true, ..User::default() });
+    Ok(())
 }
 
 /// Makes the reachable nodes admit all users in this list, until their next boot.
@@ -146,9 +149,16 @@ impl Settings {
         matches!(self, Self { name: _, role: None, vms, password: false, totp: None, locked: None, token: None, days: _, revoke: None } if vms.is_empty())
     }
 
-    /// Returns the changed user, and the secrets that were generated for the user.
-    fn apply(&self, setup: &Setup, mut user: User, asks: bool) -> Result<(User, Vec<(&'static str, String)>)> {
+    /// Adds or changes the user, and returns the secrets that were generated for the user. `password` is called only
+    /// if the other settings are valid.
+    pub(crate) fn apply(
+        &self,
+        setup: &Setup,
+        users: &mut Users,
+        password: Option<impl FnOnce() -> Result<String>>,
+    ) -> Result<Vec<(&'static str, String)>> {
         let (name, cluster, mut made) = (&self.name, &setup.answers.cluster, Vec::new());
+        let mut user = users.get(name).cloned().unwrap_or_default();
         (user.role, user.is_locked) = (self.role.unwrap_or(user.role), self.locked.unwrap_or(user.is_locked));
         user.is_in_conflict &= self.locked.is_none();
         if let Some(vm) = self.vms.iter().find(|vm| setup.answers.vm(vm).is_none()) {
@@ -163,13 +173,12 @@ impl Settings {
                 .remove(label)
                 .ok_or_else(|| WrongUsage(format!("{name} has no token {}", value::quote(label))))?;
         }
-        if asks {
-            user.password = Some(secrets::hash(&password(name)?)?);
+        if let Some(password) = password {
+            user.password = Some(secrets::hash(&password()?)?);
         }
         if let Some(is_wanted) = self.totp {
             user.totp = is_wanted.then(secrets::totp_key).transpose()?;
-            let address = |key: &String| format!("otpauth://totp/{cluster}:{name}?secret={key}&issuer={cluster}");
-            made.extend(user.totp.iter().map(|key| ("totp", address(key))));
+            made.extend(user.totp.iter().map(|key| ("totp", secrets::totp_address(cluster, name, key))));
         }
         if let Some(label) = &self.token {
             let token = format!("{TOKEN_PREFIX}{}", crate::random::hex::<32>()?);
@@ -177,11 +186,12 @@ impl Settings {
             user.tokens.insert(label.clone(), Token { digest: secrets::digest(&token), expires });
             made.push(("token", token));
         }
-        Ok((user, made))
+        users.set(name, user);
+        Ok(made)
     }
 }
 
-fn password(name: &str) -> Result<String> {
+fn ask_password(name: &str) -> Result<String> {
     let password = if stdin().is_terminal() {
         let question = dialoguer::Password::new().with_prompt(format!("Password of {name}")).report(false);
         question.with_confirmation("Again", "The two differ.").interact()?
@@ -191,22 +201,27 @@ fn password(name: &str) -> Result<String> {
             .trim_end_matches(['\r', '\n'])
             .to_owned()
     };
+    Ok(usable_password(&password)?)
+}
+
+pub(crate) fn usable_password(password: &str) -> Result<String, WrongUsage> {
     let is_usable = (10..=200).contains(&password.chars().count()) && !password.contains(char::is_control);
-    ensure!(is_usable, WrongUsage("a password is one line of 10 to 200 characters; nothing was changed".to_owned()));
-    Ok(password)
+    let why = "a password is one line of 10 to 200 characters; nothing was changed";
+    is_usable.then(|| password.to_owned()).ok_or_else(|| WrongUsage(why.to_owned()))
+}
+
+/// A user without the secrets, as `user list --format json` prints it.
+pub(crate) fn as_json((name, user): (&String, &User)) -> serde_json::Value {
+    let tokens: Vec<_> = user.tokens.iter().map(|(label, it)| json!({"label": label, "expires": it.expires})).collect();
+    json!({
+        "name": name, "role": user.role, "vms": user.vms, "locked": user.is_locked, "conflict": user.is_in_conflict,
+        "password": user.password.is_some(), "totp": user.totp.is_some(), "tokens": tokens,
+    })
 }
 
 fn list(users: &Users, format: Format) -> Result<u8> {
     if format == Format::Json {
-        let entry = |(name, it): (&String, &User)| {
-            let tokens: Vec<_> =
-                it.tokens.iter().map(|(label, it)| json!({"label": label, "expires": it.expires})).collect();
-            json!({
-                "name": name, "role": it.role, "vms": it.vms, "locked": it.is_locked, "conflict": it.is_in_conflict,
-                "password": it.password.is_some(), "totp": it.totp.is_some(), "tokens": tokens,
-            })
-        };
-        print_json(&format!("{:#}\n", json!({"users": users.all().map(entry).collect::<Vec<_>>()})))?;
+        print_json(&format!("{:#}\n", json!({"users": users.all().map(as_json).collect::<Vec<_>>()})))?;
         return Ok(exit::DONE);
     }
     for (name, _) in users.all().filter(|(_, it)| it.is_in_conflict) {

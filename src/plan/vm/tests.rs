@@ -38,6 +38,7 @@ fn found(disks: Option<Disks>, state: &str) -> VmState<'static> {
         view,
         cluster_node: At::First,
         absent: None,
+        is_restarting: false,
         keep_reserve: true,
         kvm: true,
         shutdown_timeout: 200,

@@ -134,3 +134,8 @@ area.addEventListener(
   },
   { capture: true },
 );
+
+// The run that has added a VM links to its console.
+const wanted = buttons.find((button) => `#${button.dataset.console}` === location.hash);
+wanted?.click();
+wanted?.closest("section")?.scrollIntoView();

@@ -109,6 +109,10 @@ fn logins_work_behind_a_reverse_proxy() {
     cluster.on(1, "echo 'gr\u{fc}ne Wiese 7' | hapair user add ute 2>&1");
     assert_eq!(site.ask("POST /login", &[], "name=ute&password=gru%CC%88ne+Wiese+7").0, 202);
 
+    // One user's typing errors don't delay a colleague at the same address.
+    assert!((0..40).any(|_| site.ask("POST /login", &[], "name=ute&password=x").0 == 429));
+    assert_eq!(site.ask("POST /login", &[], form).0, 202);
+
     // The first address was forged by the client, and the last address is an outer proxy.
     let guess = ["X-Forwarded-For: 203.0.113.9, 198.51.100.7, 192.0.2.1"];
     assert!((0..40).any(|n| site.ask("POST /login", &guess, &format!("name=guess{n}&password=x")).0 == 429));

@@ -45,12 +45,8 @@ fn each_run_has_one_line_with_its_arguments_and_its_result() {
     hapair("vm snapshot web two");
     cluster.switch("mend lvcreate");
     run_job(&site, operator, "vm-power-off", r#"{"name": "web"}"#);
-    let refused = run_job(
-        &site,
-        administrator,
-        "vm-add",
-        r#"{"name": "db", "iso": "https://ann:SECRET@h.invalid/a.iso?SECRET"}"#,
-    );
+    let taken = r#"{"name": "db", "iso": "https://ann:SECRET@h.invalid/a.iso?SECRET"}"#;
+    assert_eq!(site.ask("POST /api/run/vm-add", &[administrator], taken).0, 422);
 
     cluster.switch("hang lvcreate");
     let calls = || runs(&cluster).len();
@@ -67,7 +63,7 @@ fn each_run_has_one_line_with_its_arguments_and_its_result() {
         "user change viewer --locked: done",
         "vm snapshot web two: failed with exit code 1",
         "vm stop --force web: done",
-        &format!("vm add db --iso https://h.invalid/a.iso: failed with exit code {refused}"),
+        "vm add db --iso https://h.invalid/a.iso: failed with exit code 2",
         "vm snapshot db cut: no result (still running, or cut off)",
     ];
     assert_eq!(runs(&cluster)[earlier..], expected);
@@ -84,7 +80,7 @@ fn no_flood_hides_what_somebody_did() {
     let cluster = Cluster::new();
     let [viewer, ..] = &add_users(|script| cluster.on(1, script), "web");
     let site = Site::start(&cluster, 1);
-    let administrator = site.cookie("administrator");
+    let administrator = site.administrators_cookie(&cluster);
     for number in 0..310 {
         assert_eq!(site.ask("POST /preview/vm-stop", &[viewer], &format!("name=vm{number}")).0, 403);
     }

@@ -1,11 +1,13 @@
-//! `make bench`: compares the overview page for 50 VMs with `status --health`. The simulated nodes respond faster than
-//! real ones.
+//! `make bench`: the speed of the web page. The simulated nodes respond faster than real ones.
 
 use std::time::{Duration, Instant};
+
+use serde_json::{Value, json};
 
 use super::server::Server;
 use super::simulated::Cluster;
 use super::site::{Site, add_users};
+use super::team::body;
 use crate::sshd::until;
 
 fn timed(work: impl FnOnce()) -> Duration {
@@ -14,26 +16,117 @@ fn timed(work: impl FnOnce()) -> Duration {
     began.elapsed()
 }
 
+fn median(work: impl Fn()) -> Duration {
+    let rounds: usize = std::env::var("ROUNDS").map_or(5, |rounds| rounds.parse().unwrap());
+    let mut times: Vec<_> = (0..rounds).map(|_| timed(&work)).collect();
+    times.sort();
+    times[rounds / 2]
+}
+
+/// Gives the pair 1,000 backups and 10,000 events. The backups exist only in restic's list, which a script prints.
+fn add_history(cluster: &Cluster) {
+    let settings = "backup.repository=/simulator/backups backup.schedule=never --stdin";
+    cluster.on(1, &format!("echo backup.password=geheim-drei | hapair config set {settings} 2>&1"));
+    let now = jiff::Timestamp::now();
+    let backup = |number: i64| {
+        let tags = format!(
+            "hapair-backup vm=app{:02} bytes=1000000 guest=off taken={}",
+            number % 40 + 1,
+            now.as_second() - 600 * number
+        );
+        json!({"id": format!("{number:08x}"), "time": now, "hostname": "office", "tags": tags.split(' ').collect::<Vec<_>>()})
+    };
+    let event = |number: i64| {
+        let (id, author) = (number.to_string(), format!("user{}", number % 3));
+        let entry = json!({"kind": "run", "id": id, "host": "desk", "author": author, "command": "hapair vm start web", "exit_code": 0});
+        format!("{}\n", json!({"format": 1, "time": now.as_microsecond() - number * 1_000_000, "entry": entry}))
+    };
+    let list = r#"#!/bin/sh
+case $* in *snapshots*) exec cat /root/backups.json ;; esac
+exec /usr/local/sbin/real-backup "$@""#;
+    for (script, input) in [
+        ("cat >/root/backups.json", (0..1000).map(backup).collect::<Value>().to_string()),
+        ("cd /usr/local/sbin && cp hapair-backup real-backup && cat >hapair-backup", list.to_owned()),
+        ("cat >>/var/lib/hapair/audit/$(date -u +%Y%m%d).jsonl", (0..10_000).rev().map(event).collect()),
+    ] {
+        cluster.ssh(1, script).stdin_bytes(input).run().unwrap();
+    }
+}
+
 #[test]
 #[ignore = "a benchmark: make bench"]
-fn overview() {
+fn pages() {
     assert!(std::env::var_os("PROGRAM").is_some(), "PROGRAM names the hapair to measure");
-    let rounds: usize = std::env::var("ROUNDS").map_or(5, |rounds| rounds.parse().unwrap());
     let cluster = Cluster::with_vms(50);
+    add_history(&cluster);
     let server = Server::start(cluster.command(&["web"]));
-    until("the nodes have been asked", || server.get("").text.contains("office: healthy"));
-    let round = |_| {
-        let page = timed(|| assert!(server.get("").text.contains("app43")));
-        (page, timed(|| assert!(cluster.command(&["status", "--health"]).output().unwrap().status.success())))
-    };
-    let (pages, statuses): (Vec<_>, Vec<_>) = (0..rounds).map(round).unzip();
-    let [page, status] = [pages, statuses].map(|mut times| {
-        times.sort();
-        times[rounds / 2]
-    });
-    println!("50 VMs on simulated nodes, medians of {rounds} rounds");
-    println!("hapair status --health      {status:9.1?}");
-    println!("the overview of hapair web  {page:9.1?}  {:.3} x", page.div_duration_f64(status));
+    println!("50 VMs, 1,000 backups and 10,000 events on simulated nodes; medians");
+    let status = median(|| assert!(cluster.command(&["status", "--health"]).output().unwrap().status.success()));
+    println!("hapair status --health  {status:9.1?}");
+    for (path, text) in [
+        ("", "app43"),
+        ("vm/app01", "Firmware"),
+        ("node/node1", "Usage"),
+        ("storage", "Used by"),
+        ("backups", "Older"),
+        ("history", "user2"),
+        ("settings", "hapair config set"),
+    ] {
+        until(text, || server.get(path).text.contains(text));
+        let time = median(|| assert_eq!(server.get(path).status, 200));
+        println!("/{path:22} {time:9.1?}  {:.3} x", time.div_duration_f64(status));
+    }
+}
+
+/// Compares the daily commands on a node's command line with the same operations through the page and the API, and measures how soon
+/// a change reaches an open page.
+#[test]
+#[ignore = "a benchmark: make bench"]
+fn daily_work() {
+    for count in [3, 30] {
+        let cluster = Cluster::with_vms(count);
+        let [_, _, token] = &add_users(|script| cluster.on(1, script), "web");
+        let sites = [1, 2].map(|node| Site::start(&cluster, node));
+        let ask = |request: &str, body: &str| sites[0].ask(request, &[token], body);
+        let await_job = |id: &str| {
+            let job = loop {
+                let job = body(ask(&format!("GET /api/jobs/{id}"), ""));
+                if !job["exit_code"].is_null() {
+                    break job;
+                }
+                std::thread::sleep(Duration::from_millis(50));
+            };
+            assert_eq!(job["exit_code"], 0, "{job}");
+        };
+        println!("{count} VMs: the command line, the page without its preview, the API");
+        for (id, command, field, values) in [
+            ("vm-move", "vm move web", "node", ["node2", "node1", "node2"]),
+            ("vm-snapshot", "vm snapshot web", "label", ["a", "b", "c"]),
+            ("vm-change", "vm change web --memory", "memory", ["1G", "3G", "2G"]),
+            ("vm-grow", "vm grow web", "size", ["21G", "22G", "23G"]),
+        ] {
+            let shell = timed(|| drop(cluster.on(1, &format!("hapair {command} {} 2>&1", values[0]))));
+            let form = format!("name=web&{field}={}", values[1]);
+            let page = timed(|| await_job(ask(&format!("POST /run/{id}"), &form).1.rsplit('/').next().unwrap()));
+            let json = json!({"name": "web", field: values[2]}).to_string();
+            let api = timed(|| await_job(&body(ask(&format!("POST /api/run/{id}"), &json))["id"].to_string()));
+            println!(
+                "{id:12} {shell:9.1?}  {:.2} x  {:.2} x",
+                page.div_duration_f64(shell),
+                api.div_duration_f64(shell)
+            );
+        }
+        let shell = median(|| drop(cluster.on(1, "hapair vm list")));
+        let [page, api] =
+            ["GET /", "GET /api/vms"].map(|request| median(|| drop(ask(request, ""))).div_duration_f64(shell));
+        println!("{:12} {shell:9.1?}  {page:.2} x  {api:.2} x", "list");
+        for (site, label) in sites.iter().zip(["seen-here", "seen-on-the-peer"]) {
+            let shows = |text: &str| site.ask("GET /vm/db", &[token], "").1.contains(text);
+            until("the snapshots are listed", || shows("None on the nodes") || shows("Roll back"));
+            cluster.on(1, &format!("hapair vm snapshot db {label} 2>&1"));
+            println!("{label}: {:.1?}, plus up to 1 s until the browser asks", timed(|| until(label, || shows(label))));
+        }
+    }
 }
 
 /// Measures the load on the nodes as the number of programs started, and the page's own cost as the broker's CPU time.

@@ -15,6 +15,10 @@ use crate::sshd::{free_port, until};
 pub(super) const TAB: &str = "\u{e004}";
 pub(super) const ENTER: &str = "\u{e007}";
 pub(super) const ESCAPE: &str = "\u{e00c}";
+pub(super) const LEFT: &str = "\u{e012}";
+const BACKSPACE: &str = "\u{e003}";
+const HOME: &str = "\u{e011}";
+const DOWN: &str = "\u{e015}";
 pub(super) const SHIFT: char = '\u{e008}';
 pub(super) const CONTROL: char = '\u{e009}';
 
@@ -22,9 +26,12 @@ pub(super) struct Browser {
     driver: Child,
     session: String,
     agent: ureq::Agent,
-    /// The timeout for waiting until something appears.
+    /// The timeout for waiting until something appears. `PATIENCE=60` makes a failing test end sooner.
     pub(super) patience: Duration,
-    _profile: tempfile::TempDir,
+    /// Whether buttons and fields are reached with Tab, and used with keys alone.
+    pub(super) uses_keyboard: bool,
+    /// Also the folder for downloads.
+    pub(super) profile: tempfile::TempDir,
 }
 
 impl Browser {
@@ -46,12 +53,25 @@ impl Browser {
             driver,
             session: format!("http://127.0.0.1:{port}/session"),
             agent,
-            patience: TIMEOUT,
-            _profile: profile,
+            patience: std::env::var("PATIENCE").map_or(TIMEOUT, |text| Duration::from_secs(text.parse().unwrap())),
+            uses_keyboard: false,
+            profile,
         };
         let wanted = json!({"acceptInsecureCerts": true, "goog:chromeOptions": {"args": args}, "goog:loggingPrefs": {"browser": "ALL"}});
         let session = browser.call("", &json!({"capabilities": {"alwaysMatch": wanted}}));
         browser.session = format!("{}/{}", browser.session, session["sessionId"].as_str().unwrap());
+        browser.devtools(
+            "Browser.setDownloadBehavior",
+            &json!({"behavior": "allow", "downloadPath": browser.profile.path()}),
+        );
+        browser
+    }
+
+    /// A browser for the tests of routine work. `WIDTH=400` makes its window narrow, and `KEYBOARD=1` takes its mouse away.
+    pub(super) fn for_routine_work() -> Self {
+        let mut browser = Self::start();
+        browser.uses_keyboard = std::env::var_os("KEYBOARD").is_some();
+        browser.set_size(std::env::var("WIDTH").map_or(1300, |width| width.parse().unwrap()), 900);
         browser
     }
 
@@ -114,28 +134,104 @@ impl Browser {
         self.wait(expression, || self.value(expression) == true);
     }
 
-    /// Clicks the button or link with this text as soon as it exists. While a dialog is open, only the dialog is
-    /// searched.
+    /// Clicks the button, link or summary with this text or label as soon as it exists. While a dialog is open, only the
+    /// dialog is searched.
     pub(super) fn click(&self, label: &str) {
-        let all = "(document.querySelector('dialog[open]') ?? document).querySelectorAll('a, button')";
-        let find = format!("[...{all}].find((it) => it.innerText.trim() === {})", json!(label));
+        let all = "(document.querySelector('dialog[open]') ?? document).querySelectorAll('a, button, summary')";
+        let find = format!("[...{all}].find((it) => [it.innerText.trim(), it.ariaLabel].includes({}))", json!(label));
+        if self.uses_keyboard {
+            self.tab_to_element(&find);
+            return self.type_keys(ENTER);
+        }
         // Find and click in one step, because the page may change at any moment.
         self.wait_until(&format!("[{find}].some((it) => it && !it.click())"));
     }
 
+    /// Presses Tab until the element that this expression finds has the focus.
+    fn tab_to_element(&self, find: &str) {
+        self.wait_until(&format!("!!{find}"));
+        let has_focus = format!("document.activeElement === {find}");
+        for _ in 0..300 {
+            if self.value(&has_focus) == true {
+                return;
+            }
+            self.type_keys(TAB);
+        }
+        panic!("{find} can't be reached by keyboard:\n{}", self.text("body"));
+    }
+
     /// Sets fields of the dialog, by their names.
     pub(super) fn fill(&self, values: &[(&str, &str)]) {
+        self.fill_in("dialog[open]", values);
+    }
+
+    /// Sets fields inside the element `place`. For a checkbox, any value toggles the box.
+    pub(super) fn fill_in(&self, place: &str, values: &[(&str, &str)]) {
         for (name, value) in values {
-            let field = format!("document.querySelector('dialog[open] [name={name}]:not([type=hidden])')");
-            self.wait_until(&format!("[{field}].some((it) => it && (it.value = {0}, it.value === {0}))", json!(value)));
+            let field = format!("document.querySelector('{place} [name={name}]:not([type=hidden])')");
+            self.wait_until(&format!("!!{field}"));
+            let is_checkbox = self.value(&format!("{field}.type")) == "checkbox";
+            if !self.uses_keyboard {
+                self.value(&if is_checkbox {
+                    format!("{field}.click()")
+                } else {
+                    format!("{field}.value = {}", json!(value))
+                });
+            } else if is_checkbox {
+                self.tab_to_element(&field);
+                self.type_keys(" ");
+            } else if let Some(index) =
+                self.value(&format!("[...{field}.options].findIndex((it) => it.value === {})", json!(value))).as_u64()
+            {
+                self.tab_to_element(&field);
+                self.type_keys(&(HOME.to_owned() + &DOWN.repeat(index.try_into().unwrap())));
+            } else {
+                self.tab_to_element(&field);
+                self.type_keys(&format!("{CONTROL}a"));
+                self.type_keys(&format!("{BACKSPACE}{value}"));
+            }
+            assert!(is_checkbox || self.value(&format!("{field}.value")) == *value, "{name}: {}", self.text("body"));
         }
+    }
+
+    /// Presses a button, fills in its form if there are values, and runs the operation with the button `verb`.
+    pub(super) fn operate(&self, button: &str, values: &[(&str, &str)], verb: &str) {
+        self.click(button);
+        if !values.is_empty() {
+            self.fill(values);
+            self.click("Preview");
+        }
+        self.run(verb);
+    }
+
+    /// Adds a VM from the form that is open, and waits for the VM's page. `more` are fields under More options.
+    pub(super) fn add_vm(&self, values: &[(&str, &str)], more: &[(&str, &str)]) {
+        self.fill(values);
+        self.click("More options");
+        self.fill(more);
+        self.click("Preview");
+        self.await_preview();
+        self.click("Add VM");
+        self.wait_until("!!document.querySelector('#console[class], #run .state.bad, dialog .error')");
+        assert_eq!(self.text("dialog[open]"), "");
+    }
+
+    fn await_preview(&self) {
+        self.wait_until("!!document.querySelector('#summary, dialog .error')");
+        assert_eq!(self.text("dialog .error"), "");
+    }
+
+    /// Waits for this error beside a field.
+    pub(super) fn wait_for_error(&self, field: &str, text: &str) {
+        self.wait_for(&format!("[name={field}][aria-invalid] + .error"), text);
     }
 
     /// Presses the button of a preview, and waits until the run has succeeded.
     pub(super) fn run(&self, label: &str) {
+        self.await_preview();
         self.click(label);
-        self.wait_until("!!document.querySelector('#run .state:not(.idle)')");
-        assert_eq!(self.text("#run .state"), "done", "{}", self.text("#run"));
+        self.wait_until("!!document.querySelector('#run .state:not(.idle), dialog .error')");
+        assert_eq!(self.text("#run .state"), "done", "{}", self.text("dialog"));
         self.click("Close");
     }
 
@@ -168,7 +264,7 @@ impl Browser {
     }
 
     /// The errors in the browser's console since the last call: exceptions, failed requests, and content security
-    /// policy violations.
+    /// policy violations. A form that the server has refused is no error.
     pub(super) fn errors(&self) -> Vec<String> {
         let log = self.call("/se/log", &json!({"type": "browser"}));
         log.as_array()
@@ -176,6 +272,7 @@ impl Browser {
             .iter()
             .filter(|entry| entry["level"] == "SEVERE")
             .map(|entry| entry["message"].to_string())
+            .filter(|message| !["status of 409", "status of 422"].iter().any(|refusal| message.contains(refusal)))
             .collect()
     }
 
@@ -186,6 +283,19 @@ impl Browser {
     pub(super) fn set_size(&self, width: u64, height: u64) {
         let metrics = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false});
         self.devtools("Emulation.setDeviceMetricsOverride", &metrics);
+    }
+
+    /// Saves pictures of the page at 400 and 1300 pixels, and checks that nothing is wider than the window.
+    pub(super) fn save_pictures(&self, name: &str) {
+        let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("screenshots");
+        std::fs::create_dir_all(&folder).unwrap();
+        let before = self.value("innerWidth").as_u64().unwrap();
+        for width in [400, 1300] {
+            std::fs::write(folder.join(format!("{name}-{width}.png")), self.screenshot(width, "light")).unwrap();
+            let widths = "[document.documentElement, document.querySelector('dialog')].map((it) => it.scrollWidth - it.clientWidth)";
+            assert_eq!(self.value(widths), json!([0, 0]), "{name} at {width} pixels");
+        }
+        self.set_size(before, 900);
     }
 
     /// The whole page as a PNG file. `scheme` is `light` or `dark`.

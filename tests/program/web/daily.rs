@@ -20,12 +20,7 @@ fn expect(guest: &Recorder, request: &str, word: &str, has: bool) {
 
 /// Fills in the form of a button, and runs it.
 fn operate(browser: &Browser, verb: &str, values: &[(&str, &str)]) {
-    browser.click(&format!("{verb}…"));
-    if !values.is_empty() {
-        browser.fill(values);
-        browser.click("Preview");
-    }
-    browser.run(verb);
+    browser.operate(&format!("{verb}…"), values, verb);
 }
 
 fn host(lab: &Lab, vm: &str) -> At {
@@ -61,9 +56,7 @@ fn devices(browser: &Browser, guest: &mut Recorder) {
     browser.click("Delete…");
     browser.fill(&[("confirm", VM)]);
     browser.run("Delete disk");
-    browser.wait_until(
-        r#"[document.querySelector('[aria-label="Remove network interface 2"]')].some((it) => it && !it.click())"#,
-    );
+    browser.click("Remove network interface 2");
     browser.run("Remove network interface");
     expect(guest, "disks", "vdb", false);
     expect(guest, "cards", MAC, false);
@@ -123,9 +116,11 @@ fn plain_hardware(server: &Server, browser: &Browser) {
     let cd = folder.path().join("tools.iso").display().to_string();
     shell(&format!("full_kernel on; cd_image {cd} tools"));
     browser.open(&server.url(""));
-    let sizes = [("name", "plain"), ("memory", "192M"), ("disk", "16M")];
-    let hardware = [("bridge", recorder::BRIDGE), ("mac", &mac), ("disk-bus", "sata"), ("nic-model", "e1000")];
-    operate(browser, "Add VM", &[&sizes[..], &hardware].concat());
+    let sizes =
+        [("name", "plain"), ("source", "demo"), ("memory", "192M"), ("disk", "16M"), ("bridge", recorder::BRIDGE)];
+    let hardware = [("mac", mac.as_str()), ("disk-bus", "sata"), ("nic-model", "e1000")];
+    browser.click("Add VM…");
+    browser.add_vm(&sizes, &hardware);
     expect(&guest, "disks", "sda", true);
     expect(&guest, "cards", "e1000", true);
     browser.open(&server.url("vm/plain"));

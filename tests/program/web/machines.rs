@@ -89,7 +89,7 @@ fn a_real_guest_is_managed_from_the_page() {
     browser.click("Preview");
     browser.run("Take snapshot");
     browser.wait_for("#content", "Roll back…");
-    browser.click("Grow disk…");
+    browser.click("Grow disk 1");
     browser.wait_for("dialog", "New total size");
     browser.type_keys(&format!("64M{ENTER}"));
     browser.run("Grow disk");
@@ -144,12 +144,10 @@ fn a_real_guest_is_managed_from_the_page() {
     }
     browser.click("Overview");
     browser.click("Add VM…");
-    browser.fill(&[("name", "second"), ("memory", "128M"), ("disk", "32M")]);
-    browser.click("Preview");
-    browser.run("Add VM");
-    browser.open(&server.url("vm/second"));
-    browser.wait_for("#content", "runs on");
-    browser.click("Serial console");
+    browser.add_vm(
+        &[("name", "second"), ("source", "demo"), ("memory", "128M"), ("disk", "32M"), ("bridge", "none")],
+        &[],
+    );
     browser.wait_for("#console", "demo guest: tick");
     println!("proof: a node was drained and resumed, and a new VM has booted");
 }

@@ -4,7 +4,7 @@ use hapair::run::event::{Event, Sink as _};
 use hapair::run::journal::{Journal, RUNS};
 use hapair::run::outcome::{Outcome, Part, Verdict};
 
-use super::browser::{Browser, ENTER, ESCAPE, SHIFT};
+use super::browser::{Browser, ENTER, ESCAPE, LEFT, SHIFT};
 use super::server::Server;
 use super::simulated::Cluster;
 use crate::sshd::until;
@@ -66,12 +66,20 @@ fn usage_is_sorted_drawn_and_exported_and_a_failure_has_a_button() {
     browser.open(&server.url("vm/web?span=month"));
     browser.wait_for("#graphs", "written 878.9 KiB/s");
     assert_eq!(browser.value("document.querySelectorAll('#graphs path').length"), 6);
+    assert_eq!(browser.value("document.querySelector('.axis').children.length"), 4);
+    browser.value("document.querySelector('[aria-label^=Disks]').focus()");
+    let latest = browser.text("#reading");
+    browser.type_keys(LEFT);
+    assert!(
+        browser.text("#reading").ends_with("written 878.9 KiB/s") && browser.text("#reading") != latest,
+        "{latest}"
+    );
 
     cluster.fail_web("no luck");
     cluster.switch("mend virsh create");
     browser.open(&server.url(""));
     browser.click("Try again…");
-    browser.wait_for("dialog", "hapair recover retry web");
+    browser.wait_for("#summary", "The cluster forgets the failures of web");
     browser.run("Try again");
     assert_eq!(cluster.calls("--cleanup --resource web"), 1);
     assert_eq!(browser.errors(), [""; 0]);
@@ -101,6 +109,9 @@ fn a_move_by_keyboard_is_previewed_takes_the_lock_and_outlives_its_tab() {
     browser.type_keys(ENTER);
     browser.wait_for("h1", "web");
     browser.tab_to("Move to node2");
+    browser.type_keys(ENTER);
+    browser.wait_for("#summary", "web migrates to node2 while it runs");
+    browser.tab_to("Show the command");
     browser.type_keys(ENTER);
     browser.wait_for("dialog", "hapair vm move web node2 --answers");
     assert!(browser.text("dialog .log").contains("move web to node2"));
@@ -133,18 +144,21 @@ fn consent_and_refusals_are_those_of_the_command_line() {
     browser.click("Roll back…");
     browser.wait_for("dialog", "Type the cluster's name");
     browser.type_keys(&format!("offce{ENTER}"));
-    browser.wait_for("dialog", "failed, exit code 2");
-    assert!(browser.text("dialog").contains("the name of this cluster is office; nothing was changed"));
+    browser.wait_for_error("confirm", "the name of this cluster is office; nothing was changed");
     browser.type_keys(ESCAPE);
 
-    browser.click("Grow disk…");
+    browser.click("Grow disk 1");
     browser.wait_for("dialog", "New total size");
     browser.type_keys(&format!("<b>1G{ENTER}"));
-    browser.wait_for("dialog", "This can't be done");
-    assert!(browser.text("dialog .log").contains("<b>1G"));
+    browser.wait_for_error("size", "<b>1G");
+    browser.fill(&[("size", "20992M")]);
+    browser.click("Preview");
     browser.click("Back");
-    browser.wait_until("document.querySelector('dialog [name=size]:focus')?.value === '<b>1G'");
-    browser.click("Cancel");
+    browser.wait_until("document.querySelector('dialog [name=size]:focus')?.value === '20992M'");
+    browser.click("Preview");
+    browser.run("Grow disk");
+    browser.wait_for("#hardware", "20992 MiB");
+    browser.wait_for("#verdict", "office: healthy");
 
     browser.click("Start…");
     browser.run("Start");
@@ -154,7 +168,7 @@ fn consent_and_refusals_are_those_of_the_command_line() {
     browser.open(&server.url("node/node1"));
     browser.click("Drain…");
     browser.wait_for("dialog", "This can't be done");
-    assert!(browser.text("dialog .log").contains("node2") && browser.text("dialog .actions").trim() == "Cancel");
+    assert!(browser.text("dialog .error").contains("node2") && browser.text("dialog .actions").trim() == "Close");
     assert_eq!(browser.errors(), [""; 0]);
 }
 
@@ -183,6 +197,53 @@ fn the_serial_console_follows_a_move_and_a_missing_package_is_named() {
     bare.env("XDG_DATA_DIRS", cluster.place());
     let page = Server::start(bare).get("vm/web").text;
     assert!(page.contains("apt install node-xterm") && page.contains("apt install novnc"), "{page}");
+}
+
+#[test]
+fn a_hung_guest_can_be_powered_off_and_a_run_can_be_cancelled() {
+    let (cluster, browser) = (Cluster::new(), Browser::start());
+    let server = cluster.serve(&[]);
+    assert_eq!(cluster.hapair(&["vm", "change", "web", "--shutdown-timeout", "7200"]).0, 0);
+    cluster.switch("fail virsh shutdown");
+    let boot_id = || cluster.on(1, "cat /run/libvirt/qemu/web.pid");
+    let before = boot_id();
+    browser.open(&server.url("vm/web"));
+    browser.click("Restart…");
+    browser.click("Restart");
+    browser.wait_for("#run", "shut web down");
+    browser.click("Close");
+    browser.click("Cut power…");
+    browser.run("Cut power");
+    until("the restart has ended", || server.get("runs/1").text.contains(">done<"));
+    assert_ne!(boot_id(), before);
+
+    browser.click("Shut down…");
+    browser.click("Shut down");
+    browser.click("Cancel the run");
+    browser.wait_for("#run .state", "cancelled");
+    browser.click("Close");
+    browser.operate("Cut power…", &[], "Cut power");
+    browser.wait_for("#verdict", "office: healthy");
+
+    assert_eq!(cluster.hapair(&["vm", "change", "db", "--shutdown-timeout", "10"]).0, 0);
+    cluster.hapair(&["vm", "stop", "db"]);
+    browser.click("Overview");
+    browser.wait_for(".problems", "db did not shut down in time");
+    browser.operate("Dismiss…", &[], "Dismiss");
+    browser.wait_for("#verdict", "office: healthy");
+    assert_eq!(browser.errors(), [""; 0]);
+}
+
+#[test]
+fn a_failover_offers_no_override_and_is_reported_afterwards() {
+    let (cluster, browser) = (Cluster::new(), Browser::start());
+    let server = cluster.serve(&[]);
+    browser.open(&server.url(""));
+    cluster.switch("pause-ms 1000");
+    cluster.switch("power-off 2");
+    browser.wait_until("!!document.querySelector('#failover') && !document.body.innerText.includes('recover alone')");
+    cluster.switch("pause-ms 100");
+    browser.wait_for("#restarts tr", "db was started on node1");
 }
 
 #[test]

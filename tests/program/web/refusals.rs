@@ -69,7 +69,7 @@ fn read_only_is_enforced_by_the_server() {
     let server = cluster.serve(&["--read-only"]);
     assert_eq!(statuses(&server, &server.token, &server.headers()), [200, 200, 403, 403, 403]);
     assert_eq!([server.post("preview/vm-stop", STOP).status, server.get("report").status], [403; 2]);
-    for path in ["", "vm/web", "node/node1", "history"] {
+    for path in ["", "vm/web", "node/node1", "storage", "backups", "history"] {
         let page = server.get(path);
         assert!(page.status == 200 && !page.text.contains("<button"), "{}", page.text);
         assert!(page.text.contains("content-security-policy: default-src 'none'") && !page.text.contains("unsafe-"));

@@ -23,7 +23,7 @@ fn take() {
     browser.open(&server.url(""));
     save("healthy");
     browser.click("Add VM…");
-    browser.wait_for("dialog", "Gateway");
+    browser.wait_for("dialog", "Source");
     save("add");
     cluster.hapair(&["vm", "snapshot", "archive", "before-upgrade"]);
     cluster.hapair(&["vm", "stop", "archive"]);

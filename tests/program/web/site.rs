@@ -89,11 +89,49 @@ impl Site {
         (text.split(' ').nth(1).map_or(0, |status| status.parse().unwrap()), text)
     }
 
-    /// Logs in, and returns the `Cookie` header for further requests.
+    /// Logs in without a code, and returns the `Cookie` header for further requests.
     pub(super) fn cookie(&self, name: &str) -> String {
-        let (_, text) = self.ask("POST /login", &[], &format!("name={name}&password={PASSWORD}"));
-        format!("Cookie: {}", text.split("set-cookie: ").nth(1).expect(&text).split(';').next().unwrap())
+        cookie_of(&self.ask("POST /login", &[], &format!("name={name}&password={PASSWORD}")).1)
     }
+
+    /// Like [`Self::cookie`], for the first login of the user `administrator`, which sets up an authenticator.
+    pub(super) fn administrators_cookie(&self, cluster: &Cluster) -> String {
+        let (_, text) = self.ask("POST /login", &[], &format!("name=administrator&password={PASSWORD}"));
+        let (cookie, key) = (cookie_of(&text), &text.split("id=\"key\">").nth(1).expect(&text)[..32]);
+        let origin = format!("Origin: {}", self.origin);
+        let enrol = || {
+            let form = format!("code={}", code(&|script| cluster.on(1, script), key));
+            self.ask("POST /account/authenticator", &[&cookie, &origin], &form).0 == 202
+        };
+        // The simulated clock may have jumped past the code.
+        until("the authenticator is set up", enrol);
+        cookie
+    }
+}
+
+fn cookie_of(response: &str) -> String {
+    format!("Cookie: {}", response.split("set-cookie: ").nth(1).expect(response).split(';').next().unwrap())
+}
+
+/// Runs a script on a node, and returns its output.
+pub(super) type OnNode<'a> = &'a dyn Fn(&str) -> String;
+
+/// The code of the node's next period, which stays valid for a minute at least.
+pub(super) fn code(on_node: OnNode<'_>, key: &str) -> String {
+    let key = totp_rs::Secret::Encoded(key.to_owned()).to_bytes().unwrap();
+    let now: u64 = on_node("date +%s").trim().parse().unwrap();
+    totp_rs::TOTP::new(totp_rs::Algorithm::SHA1, 6, 0, 30, key).unwrap().generate(now + 30)
+}
+
+/// Enters a code for the key that the dialog shows, until the dialog accepts one.
+pub(super) fn enrol(browser: &Browser, on_node: OnNode<'_>) {
+    browser.wait_for("dialog", "Set up an authenticator");
+    until("the authenticator is set up", || {
+        browser.fill(&[("code", &code(on_node, &browser.text("#key")))]);
+        browser.click("Save");
+        browser.wait_until("!document.querySelector('#key') || !!document.querySelector('dialog .error')");
+        browser.text("#key").is_empty()
+    });
 }
 
 impl Drop for Site {
@@ -116,10 +154,14 @@ pub(super) fn add_users(on_node: impl Fn(&str) -> String, vm: &str) -> [String; 
     })
 }
 
-pub(super) fn log_in(browser: &Browser, origin: &str, name: &str) {
-    browser.open(origin);
+/// Opens an address, and logs in as a user without an authenticator. The user `administrator` then sets one up.
+pub(super) fn log_in(browser: &Browser, address: &str, name: &str, on_node: OnNode<'_>) {
+    browser.open(address);
     browser.wait_until("document.activeElement.name === 'name'");
     browser.type_keys(&format!("{name}{TAB}{PASSWORD}{ENTER}"));
+    if name == "administrator" {
+        enrol(browser, on_node);
+    }
     browser.wait_for("#user", name);
-    browser.wait_for("#content", "node1");
+    browser.wait_for("#age", "Updated");
 }

@@ -23,7 +23,19 @@ const ROUTES: &[(&str, [u16; 4])] = &[
     ("GET /vm/db", [303, 200, 200, 200]),
     ("GET /node/node1", [303, 200, 200, 200]),
     ("GET /history", [303, 200, 200, 200]),
+    ("GET /storage", [303, 200, 200, 200]),
+    ("POST /uploads/delete", [401, 403, 403, 422]),
+    ("GET /backups", [303, 200, 200, 200]),
+    ("POST /backups/files", [401, 403, 403, 200]),
+    ("GET /backups/download", [401, 403, 403, 422]),
+    ("GET /settings", [303, 403, 403, 200]),
+    ("GET /users", [303, 403, 403, 200]),
+    ("POST /users/add", [401, 403, 403, 422]),
+    ("GET /account", [303, 200, 200, 200]),
+    // A token can't change its own user.
+    ("POST /account/token", [401; 4]),
     ("GET /runs/1", [303, 404, 404, 404]),
+    ("POST /runs/1/cancel", [401, 403, 404, 404]),
     ("GET /report", [401, 403, 403, 200]),
     ("GET /vm/web/serial", [401, 403, 101, 101]),
     ("GET /vm/web/screen", [401, 403, 101, 101]),
@@ -36,6 +48,15 @@ const ROUTES: &[(&str, [u16; 4])] = &[
     ("POST /logout", [202; 4]),
     ("GET /api/openapi.json", [401, 200, 200, 200]),
     ("GET /api/status", [401, 200, 200, 200]),
+    ("GET /api/vms", [401, 200, 200, 200]),
+    ("GET /api/vms/db", [401, 200, 200, 200]),
+    ("GET /api/vms/db/snapshots", [401, 200, 200, 200]),
+    ("GET /api/nodes", [401, 200, 200, 200]),
+    ("GET /api/pools", [401, 200, 200, 200]),
+    ("GET /api/backups", [401, 200, 200, 200]),
+    ("GET /api/events", [401, 200, 200, 200]),
+    ("GET /api/users", [401, 403, 403, 200]),
+    ("POST /api/jobs/1/cancel", [401, 403, 404, 404]),
     ("GET /api/jobs", [401, 200, 200, 200]),
     ("GET /api/jobs/1", [401, 404, 404, 404]),
     ("GET /api/uploads", [401, 403, 403, 200]),
@@ -50,8 +71,8 @@ const OF_OPERATORS: &str =
 fn the_table_has_every_route() {
     let routes = include_str!("../../../src/web/routes.rs")
         .lines()
-        .filter_map(|line| line.trim().strip_prefix("(\"")?.split('"').next());
-    for route in routes.filter(|route| !STAGES.contains(&route.trim_end_matches("/{operation}"))) {
+        .filter_map(|line| line.trim().trim_start_matches('(').strip_prefix('"')?.split('"').next());
+    for route in routes.filter(|route| *route != "/" && !STAGES.contains(&route.trim_end_matches("/{operation}"))) {
         let (start, end) = (route.split('{').next().unwrap(), route.rsplit('}').next().unwrap());
         assert!(ROUTES.iter().any(|(it, _)| it.contains(&format!(" /{start}")) && it.ends_with(end)), "{route}");
     }
@@ -118,7 +139,7 @@ fn bad_input_gets_its_cause() {
     ] {
         assert!(cluster.on(1, &format!("hapair user {command} 2>&1; [ $? = 2 ]")).contains(why), "{command}");
     }
-    let cookie = site.cookie("administrator");
+    let cookie = site.administrators_cookie(&cluster);
     for origin in ["Origin: https://example.org", "Origin: https://127.0.0.1:1", "Origin:"] {
         assert_refused(site.ask("POST /run/vm-stop", &[&cookie, origin], "name=web"), 403, "own page");
     }
@@ -159,27 +180,24 @@ fn a_team_works_in_the_browser_and_a_lock_out_needs_one_node() {
     let (cluster, browser) = (Cluster::new(), Browser::start());
     let [_, token, _] = &add_users(|script| cluster.on(1, script), "web");
     let site = Site::start(&cluster, 1);
-    let picture = |name: &str| {
-        for width in [400, 1300] {
-            let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("team-{name}-{width}.png"));
-            std::fs::write(file, browser.screenshot(width, "light")).unwrap();
-            assert_eq!(browser.value("document.documentElement.scrollWidth"), width, "{name}");
-        }
-    };
+    let on_node = &|script: &str| cluster.on(1, script);
+    let picture = |name: &str| browser.save_pictures(&format!("team-{name}"));
     let log_out = || {
         browser.click("Log out");
         browser.wait_for("h1", "Log in");
     };
-    log_in(&browser, &site.origin, "administrator");
+    log_in(&browser, &site.origin, "administrator", on_node);
     let file = site.folder.path().join("my disk.iso");
     std::fs::write(&file, vec![7; 3 << 20]).unwrap();
+    browser.click("Storage");
+    browser.wait_for("h1", "Pools");
     browser.upload(&file);
-    browser.wait_for("#uploads", "node1:/var/lib/hapair-uploads/my_disk.iso");
+    browser.wait_for("#uploads", "my_disk.iso\ton node1\t3 MiB");
     picture("administrator");
     log_out();
     picture("login");
 
-    log_in(&browser, &site.origin, "viewer");
+    log_in(&browser, &site.origin, "viewer", on_node);
     assert_eq!(browser.value("document.querySelectorAll('main button').length"), 0);
     cluster.switch("hang drbdadm new-current-uuid");
     let add = cluster
@@ -200,7 +218,7 @@ fn a_team_works_in_the_browser_and_a_lock_out_needs_one_node() {
     picture("history");
     log_out();
 
-    log_in(&browser, &site.origin, "operator");
+    log_in(&browser, &site.origin, "operator", on_node);
     browser.open(&format!("{}/vm/web", site.origin));
     browser.click("Serial console");
     browser.wait_for("#console", "web on node1 login:");

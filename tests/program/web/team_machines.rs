@@ -22,7 +22,7 @@ fn each_role_logs_in_and_goes_on_at_the_other_node() {
     let host = if lab.status().unwrap()["vms"][0]["node"] == NODES[0] { At::First } else { At::Second };
     let work = |at: At, role: &str| {
         let origin = format!("https://198.18.77.{}", at.index() + 1);
-        log_in(&browser, &origin, role);
+        log_in(&browser, &origin, role, &|script| lab.ssh(at, script).unwrap());
         browser.open(&format!("{origin}/vm/vm01"));
         browser.wait_for("#content", &format!("runs on {}", NODES[at]));
         assert_eq!(browser.text("#content").contains("Change…"), role == "administrator");
@@ -48,7 +48,7 @@ fn each_role_logs_in_and_goes_on_at_the_other_node() {
         &format!("{forget}; until [ -n \"$(ss -Hlx src /run/hapair-broker/socket)\" ]; do sleep 1; done"),
     )
     .unwrap();
-    log_in(&browser, &format!("https://198.18.77.{}", host.peer().index() + 1), "viewer");
+    log_in(&browser, &format!("https://198.18.77.{}", host.peer().index() + 1), "viewer", &|_| String::new());
     browser.click("Log out");
     lab.ssh(host.peer(), "rm /root/.ssh/config").unwrap();
     lab.machine("power-off", host).unwrap();

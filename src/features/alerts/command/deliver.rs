@@ -29,16 +29,19 @@ impl Channel {
     }
 
     pub(super) fn send(self, alerts: &Alerts, message: &Message) -> Result<(), String> {
-        let sender = alerts.from.as_ref().or(alerts.mail.as_ref()).map_or("", String::as_str);
+        let recipients: Vec<&str> = alerts.mail.iter().flat_map(|all| all.split(", ")).collect();
+        let sender = alerts.from.as_deref().or(recipients.first().copied()).unwrap_or_default();
         let cmd = match (self, &alerts.mail, &alerts.smtp, &alerts.webhook) {
             (Self::Mail, Some(to), None, _) => Cmd::write_sh(
-                r#"PATH=$PATH:/usr/sbin; exec sendmail -i ${2:+-f "$2"} "$1""#,
-                [to].into_iter().chain(&alerts.from),
+                r#"PATH=$PATH:/usr/sbin; from=$1; shift; exec sendmail -i ${from:+-f "$from"} "$@""#,
+                [alerts.from.as_deref().unwrap_or_default()].into_iter().chain(recipients),
             )
             .stdin(mail(sender, to, message)),
             (Self::Mail, Some(to), Some(url), _) => {
-                let options =
-                    config(&[("url", &with_encoded_login(url.reveal())), ("mail-from", sender), ("mail-rcpt", to)]);
+                let mut options = config(&[("url", &with_encoded_login(url.reveal())), ("mail-from", sender)]);
+                options.extend(recipients.iter().map(|recipient| config(&[("mail-rcpt", recipient)])));
+                // A mailbox that no longer exists must not keep the alert from the other recipients.
+                options.push_str(if recipients.len() > 1 { "mail-rcpt-allowfails\n" } else { "" });
                 // A password must not travel in clear text.
                 let tls = if url.reveal().contains('@') { "ssl-reqd\n" } else { "" };
                 let is_plain = tls.is_empty() && url.reveal().to_ascii_lowercase().starts_with("smtp:");

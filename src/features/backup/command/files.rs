@@ -42,43 +42,52 @@ pub struct Request {
 /// Exit code 2 if the backup or the path does not exist, or the local target exists already; 4 if the nodes lack
 /// libguestfs; 5 if no node responds.
 pub fn run(setup: &Setup, choice: &Choice, request: &Request) -> Result<()> {
+    let (path, filesystem) = (request.path.as_str(), request.filesystem.as_deref());
+    let Some(folder) = &request.out else {
+        return read(setup, choice, path, filesystem, false, &mut |_, text| print(&format!("{text}\n")));
+    };
+    let target = folder.join(file_name(path).unwrap_or(&choice.vm));
+    if target.symlink_metadata().is_ok() {
+        return Err(WrongUsage(format!("{} exists already; choose another folder with --out", target.display())).into());
+    }
+    fetch(folder, &target, |take| read(setup, choice, path, filesystem, true, take))?;
+    print_message(&format!("Fetched: {}", target.display()));
+    Ok(())
+}
+
+/// The last part of a path in a Linux or Windows guest; `None` for the root folder.
+pub fn file_name(path: &str) -> Option<&str> {
+    path.rsplit(['/', '\\']).find(|part| !["", ".", ".."].contains(part))
+}
+
+/// Passes the listing of a path to `take`, or with `fetches` its content. The node's side describes the lines. Fails like
+/// [`run`].
+pub fn read(
+    setup: &Setup,
+    choice: &Choice,
+    path: &str,
+    filesystem: Option<&str>,
+    fetches: bool,
+    take: LineHandler<'_>,
+) -> Result<()> {
     configured(setup)?;
     if !setup.answers.backup.as_ref().is_some_and(|backup| backup.files) {
         let next = "add `files: true` to `backup` in the answers, and run hapair install";
         return Err(refused(None, "the nodes need libguestfs to read files from a backup".to_owned(), next).into());
     }
-    let path = format!("/{}", request.path.trim_start_matches('/'));
-    let name = path
-        .replace('\\', "/")
-        .rsplit('/')
-        .find(|part| !["", ".", ".."].contains(part))
-        .unwrap_or(&choice.vm)
-        .to_owned();
-    let target = request.out.as_ref().map(|folder| folder.join(name));
-    if let Some(target) = target.as_ref().filter(|target| target.symlink_metadata().is_ok()) {
-        return Err(WrongUsage(format!("{} exists already; choose another folder with --out", target.display())).into());
-    }
-    let pair = setup.connect_available_read_only()?;
+    let (path, pair) = (format!("/{}", path.trim_start_matches('/')), setup.connect_available_read_only()?);
     let (saved, manifest) = choice.find(setup, &pair)?;
     print_message(&describe(&saved));
     let disks = manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME);
     let volumes: String = disks.map(|volume| volume.arguments(choice.which, &saved.vm, "none")).collect();
     let mut words = vec![PROGRAM, "files", "--path", &path];
-    words.extend(
-        request.filesystem.iter().flat_map(|device| ["--filesystem", device]).chain(target.as_ref().map(|_| "--fetch")),
-    );
+    words.extend(filesystem.iter().flat_map(|device| ["--filesystem", device]).chain(fetches.then_some("--fetch")));
     words.extend(volumes.split_whitespace());
-    let Some((folder, target)) = request.out.as_ref().zip(target) else {
-        return stream_from_node(setup, &pair, &words, &mut |_, text| print(&format!("{text}\n")));
-    };
-
-    fetch(folder, &target, |take| stream_from_node(setup, &pair, &words, take))?;
-    print_message(&format!("Fetched: {}", target.display()));
-    Ok(())
+    stream_from_node(setup, &pair, &words, take)
 }
 
 /// A callback that receives each line of the node's reply, split into its first word and the rest.
-type LineHandler<'a> = &'a mut (dyn FnMut(&str, &str) -> Result<()> + Send + 'a);
+pub type LineHandler<'a> = &'a mut (dyn FnMut(&str, &str) -> Result<()> + Send + 'a);
 
 /// Downloads to `target`. Until the download is complete, it stays in a temporary folder that other users can't read.
 fn fetch(folder: &Path, target: &Path, ask: impl FnOnce(LineHandler<'_>) -> Result<()>) -> Result<()> {

@@ -127,7 +127,8 @@ pub(crate) fn stop_copy(job: &Job<'_>) -> Result<()> {
 /// Runs a scheduled test boot through `hapair backup verify`, which chooses the node and the backup.
 pub(super) fn scheduled(host: &Host, vm: &str) -> Result<()> {
     let began = host::now();
-    let output = child::output(&["backup", "verify", vm, "--timeout", "900", "--format", "json"].map(str::to_owned))?;
+    let output =
+        child::output(&["backup", "verify", vm, "--timeout", "900", "--format", "json"].map(str::to_owned), "")?;
     // If another command holds the lock, the test can wait until the next night.
     if output.ok() || output.code == i32::from(exit::LOCKED) {
         return Ok(());

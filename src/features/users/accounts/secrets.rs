@@ -43,6 +43,11 @@ pub fn totp_key() -> Result<String> {
     Ok(Secret::Raw(random::bytes::<20>()?.to_vec()).to_encoded().to_string())
 }
 
+/// The address from which an authenticator app takes a key.
+pub fn totp_address(cluster: &str, user: &str, key: &str) -> String {
+    format!("otpauth://totp/{cluster}:{user}?secret={key}&issuer={cluster}")
+}
+
 /// The index of the period for which `code` is valid, if that is the period of `now` or an adjacent period.
 pub fn period_of_code(key: &str, code: &str, now: u64) -> Option<u64> {
     let totp = TOTP::new(Algorithm::SHA1, 6, 0, PERIOD, Secret::Encoded(key.to_owned()).to_bytes().ok()?).ok()?;
