@@ -146,17 +146,16 @@ pub(super) fn variables(answers: &Answers, at: At) -> Value {
     // The TPM is not tied to boot measurements. With an unsigned initramfs they would protect nothing, and a firmware update would
     // lock the node.
     let has_tpm = own.is_some_and(|it| it.unlock.uses_tpm());
-    let mut pins = json!({});
-    if has_tpm {
-        pins["tpm2"] = json!({});
+    let mut tang = json!({"url": url});
+    if let Some(thumbprint) = own.and_then(|it| it.tang_thumbprint.as_ref()) {
+        tang["thp"] = json!(thumbprint);
     }
-    if !url.is_empty() {
-        pins["tang"] = json!({"url": url});
-        if let Some(thumbprint) = own.and_then(|it| it.tang_thumbprint.as_ref()) {
-            pins["tang"]["thp"] = json!(thumbprint);
-        }
-    }
-    let policy = json!({"t": u8::from(has_tpm) + u8::from(!url.is_empty()), "pins": pins});
+    // Clevis combines two pins with `sss`. Around a single pin, `sss` would make unlocking take half as long again.
+    let (pin, policy) = match (has_tpm, !url.is_empty()) {
+        (true, true) => ("sss", json!({"t": 2, "pins": {"tpm2": {}, "tang": tang}})),
+        (true, false) => ("tpm2", json!({})),
+        (false, _) => ("tang", tang),
+    };
     // The format of the kernel's `ip=` parameter.
     let boot_network = boot_interface(answers, at).map(|it| {
         let mask = Ipv4Addr::from(u32::MAX.checked_shl(32 - u32::from(it.prefix)).unwrap_or(0));
@@ -164,6 +163,7 @@ pub(super) fn variables(answers: &Answers, at: At) -> Value {
         format!("{}::{gateway}:{mask}::{}:off", it.address, it.interface)
     });
     json!({
+        "pin": pin,
         "policy": own.map(|_| policy.to_string()).unwrap_or_default(),
         "tpm": has_tpm,
         "tang": url,
@@ -196,13 +196,14 @@ mod tests {
     #[test]
     fn both_means_that_a_node_needs_the_tpm_and_the_server() {
         let policy = |more| {
-            serde_json::from_str::<Value>(variables(&read(more).expect(more), At::First)["policy"].as_str().unwrap())
-                .unwrap()
+            let variables = variables(&read(more).expect(more), At::First);
+            json!([variables["pin"], serde_json::from_str::<Value>(variables["policy"].as_str().unwrap()).unwrap()])
         };
-        assert_eq!(policy("encryption: { unlock: tpm }"), json!({"t": 1, "pins": {"tpm2": {}}}));
+        assert_eq!(policy("encryption: { unlock: tpm }"), json!(["tpm2", {}]));
+        assert_eq!(policy("encryption: { unlock: tang, tang: 'http://nas' }"), json!(["tang", {"url": "http://nas"}]));
         assert_eq!(
             policy("witness: { ssh: root@nas }\nencryption: { unlock: both, tang: witness }"),
-            json!({"t": 2, "pins": {"tpm2": {}, "tang": {"url": "http://nas:7500"}}})
+            json!(["sss", {"t": 2, "pins": {"tpm2": {}, "tang": {"url": "http://nas:7500"}}}])
         );
     }
 
