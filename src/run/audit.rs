@@ -19,8 +19,8 @@ use crate::node::{Cmd, Node, Output, quote};
 /// Environment variable with the id of a run that another process (the web page, or hapair on the peer) has started.
 pub const RUN_ID: &str = "HAPAIR_RUN_ID";
 
-/// The file on each node that has the time of the log's latest entry.
-pub const LATEST: &str = "/run/hapair-audit-time";
+/// The file on each node that says where the log ends, and so changes with every entry.
+pub const LATEST: &str = "/run/hapair-audit-end";
 
 const APPEND: &str = include_str!("audit/append.sh");
 const READ: &str = include_str!("audit/read.sh");

@@ -69,7 +69,7 @@ pub(super) struct Latest {
     /// The parts of the status that reveal such a change.
     fingerprint: String,
     /// On a node: the content of [`audit::LATEST`].
-    audit_time: Option<String>,
+    audit_end: Option<String>,
 }
 
 impl Poller {
@@ -86,7 +86,7 @@ impl Poller {
             run_seen: None,
             change_seen: None,
             fingerprint: String::new(),
-            audit_time: None,
+            audit_end: None,
         };
         Ok(Self {
             source: source.clone(),
@@ -129,10 +129,10 @@ impl Poller {
 
     /// On a node, notices the runs of the peer's page and of any command line, without a query.
     fn notice_runs(&self) {
-        let time = self.is_on_node.then(|| std::fs::read_to_string(audit::LATEST).ok()).flatten();
+        let end = self.is_on_node.then(|| std::fs::read_to_string(audit::LATEST).ok()).flatten();
         let mut latest = self.lock();
-        if latest.audit_time != time {
-            latest.audit_time = time;
+        if latest.audit_end != end {
+            latest.audit_end = end;
             latest.note_run();
         }
     }

@@ -4,7 +4,7 @@ for file in /run/hapair/forced-stop-* /run/hapair/backup-paused-* /run/hapair/hu
 	/var/lib/hapair/split-brain-* /var/lib/hapair/backup-* /var/lib/hapair/restore-* /var/lib/hapair/turn-* /var/lib/hapair/replacing-* \
 	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-* /run/hapair/bmc-certificate-* \
 	/var/lib/hapair/vm-id-* /var/lib/hapair/unfinished-* /var/lib/hapair/rollback-* /run/hapair/snapshot-missed-* \
-	/run/hapair/lease /run/hapair/no-vote /run/hapair/without-witness /var/lib/hapair/last-node /run/hapair-audit-time; do
+	/run/hapair/lease /run/hapair/no-vote /run/hapair/without-witness /var/lib/hapair/last-node /run/hapair-audit-end; do
 	[ -r "$file" ] || continue
 	read -r line <"$file"
 	printf '%s %s\n' "${file##*/}" "$line"

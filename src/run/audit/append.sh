@@ -8,10 +8,9 @@ mkdir -p /var/lib/hapair/audit && cd /var/lib/hapair/audit || exit 1
 file=$(date -u +%Y%m%d).jsonl
 # A power cut or a full disk may have left half a line, which must not swallow this one.
 [ ! -s "$file" ] || [ "$(tail -c 1 "$file" | wc -l)" -eq 1 ] || echo >>"$file"
-time=$(date +%s%6N)
-printf '{"format":1,"time":%s,"entry":%s}\n' "$time" "$entry" >>"$file" && sync "$file" . || exit 1
+printf '{"format":1,"time":%s,"entry":%s}\n' "$(date +%s%6N)" "$entry" >>"$file" && sync "$file" . || exit 1
 # Tells the web pages of both nodes that something may have changed.
-echo "$time" >/run/hapair-audit-time
+wc -c "$file" >/run/hapair-audit-end
 # Counting files, and not their age, keeps a wrong clock from emptying the log.
 set -- *.jsonl
 while [ $# -gt 400 ]; do
