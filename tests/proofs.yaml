@@ -38,7 +38,7 @@ groups:
     src/features/backup/status, src/features/copies/status, src/features/witness/status]
   OPERATIONS: [steps/operations/address*, steps/operations/allow*, steps/operations/apt*, steps/operations/attach*, steps/operations/block*,
     steps/operations/c*, steps/operations/d*, steps/operations/e*, steps/operations/f*, steps/operations/h*, steps/operations/k*,
-    steps/operations/l*, steps/operations/m*, steps/operations/n*, steps/operations/p*, steps/operations/readdress*,
+    steps/operations/l*, steps/operations/m*, steps/operations/n*, steps/operations/p*, steps/operations/readdress*, steps/operations/recover-dismiss*,
     steps/operations/recover-retry*, steps/operations/release*, steps/operations/remove*, steps/operations/rename*, steps/operations/resize*,
     steps/operations/ro*, steps/operations/s*, steps/operations/un*, steps/operations/upd*, steps/operations/upg*, steps/operations/vm-attach*,
     steps/operations/vm-clone*, steps/operations/vm-detach*, steps/operations/vm-grow*, steps/operations/vm-move*, steps/operations/vm-power*,
@@ -441,13 +441,14 @@ proofs:
   - name: web-team
     part_of: [release-set]
     claim: in Chromium, a user of each role logs in to the web page that the nodes serve over HTTPS; both consoles work, and also work on the
-      other node after a power failure
+      other node after a power failure; a guest is installed from an uploaded ISO
     pair: saved
     command: |
+      tests/guests/build target/guests
       tests/lab/packages web nginx,node-xterm,novnc
       tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::team_machines
-    inputs: [src/web, src/features/users, src/time.rs, steps/17i*, templates/web, tests/program/web]
-    minutes: 9
+    inputs: [src/web, src/features/users, src/time.rs, steps/17i*, templates/web, tests/program/web, tests/guests]
+    minutes: 25
   - name: web-api
     claim: on the simulated pair, schemathesis finds no deviation of the API from its OpenAPI description; only a user with the operator role can
       start operations; a client that is generated from the description manages a VM from its creation to its removal

@@ -34,8 +34,8 @@ grep -qxF "$1" $keys || { [ -z "$(tail -c 1 $keys)" ] || echo; printf '%s\n' "$1
 pub const MARK: &str = " added-by-hapair";
 
 /// The user's own public keys, where ssh-copy-id looks for them.
-fn public_keys() -> Vec<PathBuf> {
-    let Some(home) = std::env::var_os("HOME").map(PathBuf::from) else { return Vec::new() };
+pub fn public_keys() -> Vec<PathBuf> {
+    let Some(home) = std::env::home_dir() else { return Vec::new() };
     ["ed25519", "ecdsa", "rsa"]
         .iter()
         .map(|kind| home.join(format!(".ssh/id_{kind}.pub")))

@@ -28,6 +28,13 @@ fn rewrite(form: &Form, values: &Values, line: &str) -> Option<String> {
         return Some("confirm: this operation needs a confirmation; its preview has the question".to_owned());
     }
     let names = || form.fields.iter().map(|field| field.name.as_str());
+    if names().any(|name| name == "host-key") {
+        if let Some((message, _)) = line.split_once("add this line to the node in the answers file") {
+            return Some(format!("host-key: {message}enter the fingerprint here"));
+        } else if line.trim_start().starts_with("host_key: ") {
+            return None;
+        }
+    }
     let found = if let Some((key, message)) = problem_in_answers(line) {
         let path: Vec<&str> = key.split('.').filter_map(|part| part.split('[').next()).collect();
         let path = format!("-{}", path.join("-").replace('_', "-").replace("ssh-keys", "ssh-key"));
@@ -90,6 +97,11 @@ mod tests {
             ),
             ("vm-grow", "hapair: `20` has no unit", "size: `20` has no unit"),
             ("vm-remove", "hapair: --confirm x: the name is web", "confirm: the name is web"),
+            (
+                "witness-add",
+                "hapair: nas presents SHA256:x; if they match, add this line to the node in the answers file:\nhost_key: SHA256:x",
+                "host-key: nas presents SHA256:x; if they match, enter the fingerprint here",
+            ),
             ("vm-start", "hapair: node2: it is down at 12:30: wait", "node2: it is down at 12:30: wait"),
         ] {
             let form = forms.iter().find(|form| form.id() == id).expect(id);

@@ -1,4 +1,5 @@
-# Cuts the power of the guest $1 on this node, which the cluster has been told to stop. $2: `true` under KVM.
+# Cuts the power of the guest $1 on this node, which the cluster has been told to stop. $2: `true` under KVM. $3: `false` while
+# `hapair vm restart` waits for the guest.
 apply() {
 	# A guest that ends before its stop has begun counts as crashed.
 	tries=0
@@ -21,5 +22,7 @@ check() {
 	else
 		read -r pid 2>/dev/null <"/run/libvirt/qemu/$1.pid"
 		! grep -qaF "guest=$1," "/proc/${pid:-0}/cmdline" 2>/dev/null
-	fi
+	fi && return
+	# The restart has seen the guest end, so the guest that runs now is a new one.
+	[ "$3" = false ] && [ "$(crm_resource --resource "$1" --meta --get-parameter target-role)" = Started ]
 }

@@ -26,7 +26,7 @@ actions:
     script:
       title: "cut the power of {{ vm }}"
       files: [power_off.sh]
-      args: ["{{ vm }}", "{{ kvm }}"]
+      args: ["{{ vm }}", "{{ kvm }}", "{{ stays_off }}"]
       wait: "60"
   - include: vm-stop
     if: stays_off

@@ -8,6 +8,7 @@ mod audit;
 mod bench;
 mod browser;
 mod daily;
+mod installer;
 #[allow(dead_code, reason = "the soak uses the rest")]
 #[path = "../soak/lab.rs"]
 mod lab;

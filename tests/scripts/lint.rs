@@ -21,7 +21,8 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
             "name": "node1", "number": 0, "id": 1, "address": "10.0.0.1", "ssh_port": 22, "volume_group": "vg0", "device": "/dev/mapper/hapair_pv",
         },
         "encryption": {
-            "policy": "{}", "tpm": true, "tang": "http://192.0.2.9", "tang_host": "192.0.2.9", "boot_network": "off", "unlock_port": 2222,
+            "pin": "sss", "policy": "{}", "tpm": true, "tang": "http://192.0.2.9", "tang_host": "192.0.2.9",
+            "boot_network": "off", "unlock_port": 2222,
         },
         "watchdog_drivers": hapair::pair::facts::setup::WATCHDOG_DRIVERS,
         "apt_sources": hapair::pair::facts::setup::SOURCES,

@@ -18,6 +18,8 @@ impl Draft<'_> {
         self.values["sections"] = self.visit.app.forms.iter().filter_map(|form| section(form, &settings)).collect();
         self.values["witness"] =
             json!(settings.get("witness.address").or(settings.get("witness.ssh")).map(Setting::shown));
+        let own_key = crate::node::login::public_keys().first().and_then(|file| std::fs::read_to_string(file).ok());
+        self.values["public_key"] = json!(own_key);
         let all = self.detail(&Detail::Revisions);
         let latest: Vec<_> = items(&all["all"]).take(LATEST_REVISIONS).collect();
         Ok(self.with("revisions", json!({"error": all["error"], "latest": latest}), "settings.html"))

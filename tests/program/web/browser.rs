@@ -117,7 +117,7 @@ impl Browser {
         text.as_str().unwrap_or_default().replace('\u{a0}', " ")
     }
 
-    fn wait(&self, what: &str, so: impl Fn() -> bool) {
+    pub(super) fn wait(&self, what: &str, so: impl Fn() -> bool) {
         let began = Instant::now();
         while !so() {
             assert!(began.elapsed() < self.patience, "not seen: {what}\n{}\n{:#?}", self.text("body"), self.errors());

@@ -18,7 +18,7 @@ pub(super) const HAS_PICTURE: &str = "[...document.querySelectorAll('#console ca
                            new Set(new Uint32Array(it.getContext('2d').getImageData(0, 0, it.width, it.height).data.buffer)).size > 1)";
 
 /// The text of the serial console, without the blanks, which each version of xterm.js draws in its own way.
-const ROWS: &str = r"document.querySelector('.xterm-rows').innerText.replace(/\s/g, '')";
+pub(super) const ROWS: &str = r"document.querySelector('.xterm-rows').innerText.replace(/\s/g, '')";
 
 /// Makes the guest sync a record, and returns the guest's boot id.
 pub(super) fn write(guest: &mut Recorder) -> String {

@@ -88,7 +88,8 @@ const FILES: &str = r#"cd /usr/local/sbin && cp hapair-backup real-backup && cat
 [ "$1" = files ] || exec /usr/local/sbin/real-backup "$@"
 case "$3 $4" in
 '/etc/a <b>.txt --fetch') printf 'file\ndata aGVs\ndata bG8=\ndone\n' ;;
-'/etc --fetch') printf 'folder\ndata aGVs\nfailed the repository is gone; check it\n' ;;
+'/etc --fetch') printf 'folder\ndata aGVs\ndone\n' ;;
+'/var --fetch') printf 'folder\ndata aGVs\nfailed the repository is gone; check it\n' ;;
 '/etc '*) printf 'line -rw-r--r-- 1 root root 5 Jan  9 12:00 a <b>.txt\ndone\n' ;;
 *) printf 'line total 4\nline drwxr-xr-x 2 root root 4096 Jan  9 12:00 etc\ndone\n' ;;
 esac
@@ -154,10 +155,45 @@ fn settings_are_revisions_and_an_older_backup_is_restored() {
     browser.click("etc/");
     browser.wait_for("#files", "a <b>.txt");
     browser.save_pictures("files");
-    // The folder's download breaks off, and must not look complete.
-    browser.click("Download this folder");
-    browser.click("a <b>.txt");
-    let download = |name: &str| std::fs::read_to_string(browser.profile.path().join(name));
-    until("the file is downloaded", || download("a__b_.txt").is_ok_and(|text| text == "hello"));
-    assert!(download("etc.tar").is_err());
+    for (button, file, content) in [("Download this folder", "etc.tar", "hel"), ("a <b>.txt", "a__b_.txt", "hello")] {
+        browser.click(button);
+        let file = browser.profile.path().join(file);
+        until("the download has ended", || std::fs::read_to_string(&file).is_ok_and(|text| text == content));
+    }
+    // A download that breaks off must not look complete. A click could replace the page by the browser's error page.
+    for (folder, is_complete) in [("/etc", true), ("/var", false)] {
+        let fetch = format!("fetch('/backups/download?name=web&id={older}&path={folder}')");
+        let result = format!("{fetch}.then((it) => it.blob().then(() => it.ok)).catch(() => false)");
+        assert_eq!(browser.value(&result), is_complete, "{folder}");
+    }
+}
+
+#[test]
+fn a_ups_and_a_witness_are_added_and_removed() {
+    let (cluster, _site, browser) = begin("/settings");
+    cluster.on(1, "printf 'ups.status: OL\\nbattery.runtime: 3600\\nbattery.charge: 100\\n' >/srv/ups.dev");
+    browser.operate("Add to UPS", &[("driver", "dummy-ups"), ("port", "/srv/ups.dev")], "Save");
+    browser.wait_for("#settings-ups", "dummy-ups");
+    assert_eq!(cluster.on(2, "systemctl is-active hapair-ups"), "active");
+    browser.operate("Remove UPS 1", &[], "Save");
+    browser.wait_for("#settings-ups", "Not set up");
+    assert_eq!(cluster.on(2, "systemctl is-active hapair-ups || :"), "inactive");
+
+    cluster.on(3, &format!("mkdir -p /root/.ssh; echo '{}' >>/root/.ssh/authorized_keys", browser.text("#public-key")));
+    browser.save_pictures("no-witness");
+    browser.click("Add witness…");
+    browser.click("More options");
+    browser.fill(&[("login", "root@198.18.77.3"), ("vote-only", "")]);
+    browser.click("Preview");
+    browser.wait_for_error("host-key", "enter the fingerprint here");
+    browser.save_pictures("witness");
+    let error = browser.text("dialog .error");
+    browser.fill(&[("host-key", error.split(' ').find(|word| word.starts_with("SHA256:")).unwrap())]);
+    browser.click("Preview");
+    browser.run("Add witness");
+    browser.wait_for("#witness", "198.18.77.3");
+    assert!(cluster.on(2, "corosync-qdevice-tool -s").contains("Connected"));
+    browser.operate("Remove witness…", &[], "Remove witness");
+    browser.wait_for("#witness", "Not set up");
+    assert!(cluster.on(2, "corosync-cmapctl quorum.two_node").ends_with("= 1"));
 }

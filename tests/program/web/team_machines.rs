@@ -3,6 +3,7 @@
 use hapair::node::At;
 
 use super::browser::Browser;
+use super::installer::install_a_guest;
 use super::lab::{Lab, NODES};
 use super::machines::HAS_PICTURE;
 use super::site::{add_users, log_in};
@@ -12,7 +13,9 @@ use super::site::{add_users, log_in};
 fn each_role_logs_in_and_goes_on_at_the_other_node() {
     let install = ". tests/lab/lib.sh; offer 1 web & offer 2 web; wait; section web '{}'; hapair install; hapair install; said 'Nothing to do'";
     duct::cmd!("sh", "-c", install).run().unwrap();
-    let (lab, browser) = (Lab::attach().unwrap(), Browser::start());
+    let (lab, mut browser) = (Lab::attach().unwrap(), Browser::start());
+    // An emulated installer needs several minutes.
+    browser.patience *= 3;
     add_users(|script| lab.ssh(At::First, script).unwrap(), "vm01");
     let front_and_worker = "$(systemctl show -P MainPID hapair-web) $(pgrep -P $(cat /run/hapair-nginx.pid))";
     let owners =
@@ -33,6 +36,15 @@ fn each_role_logs_in_and_goes_on_at_the_other_node() {
             browser.wait_until(HAS_PICTURE);
             browser.click("Serial console");
             browser.wait_for("#console", "demo guest: tick");
+        }
+        if role == "administrator" {
+            // The address at which the browser reaches the node moves to the new bridge.
+            browser.click("Settings");
+            browser.operate("Add to Networks", &[("bridge", "lan"), ("interface", "vec2")], "Save");
+            for at in At::BOTH {
+                lab.ssh(at, "test -e /sys/class/net/lan/brif/vec2").unwrap();
+            }
+            install_a_guest(&browser);
         }
         browser.click("Log out");
         browser.wait_for("h1", "Log in");
