@@ -16,7 +16,9 @@ pub(crate) fn run(root: &Path, commands: &[String], summary: &mut Summary) -> Re
     let run = |(name, command): (String, duct::Expression)| -> Result<Phase> {
         let ended = job::run(root, &name, &command, false)?;
         let phase = Phase { name, seconds: ended.seconds, counts: Some(Counts::of(&ended)) };
-        println!("{}{phase}", if ended.success { "" } else { &ended.output });
+        // The lines of the tests that have passed would bury the failures.
+        let failures = ended.output.find("\nfailures:\n").map_or(&*ended.output, |start| &ended.output[start..]);
+        println!("{}{phase}", if ended.success { "" } else { failures });
         Ok(phase)
     };
     std::thread::scope(|scope| {

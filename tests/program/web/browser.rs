@@ -9,8 +9,10 @@ use base64::Engine as _;
 use rustix::process::{Pid, Signal, getuid, kill_process_group};
 use serde_json::{Value, json};
 
-use crate::screen::TIMEOUT;
 use crate::sshd::{free_port, until};
+
+/// The simulated clock stands still while the simulated pair is busy, so a whole run can take many minutes on a busy host.
+const TIMEOUT: Duration = Duration::from_secs(900);
 
 pub(super) const TAB: &str = "\u{e004}";
 pub(super) const ENTER: &str = "\u{e007}";
@@ -27,7 +29,7 @@ pub(super) struct Browser {
     session: String,
     agent: ureq::Agent,
     /// The timeout for waiting until something appears. `PATIENCE=60` makes a failing test end sooner.
-    pub(super) patience: Duration,
+    patience: Duration,
     /// Whether buttons and fields are reached with Tab, and used with keys alone.
     pub(super) uses_keyboard: bool,
     /// Also the folder for downloads.

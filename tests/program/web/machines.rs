@@ -39,9 +39,7 @@ pub(super) fn begin() -> (Lab, Server, Browser, Recorder) {
     }
     let mut web = Command::new(&lab.program);
     web.arg("web").args(&lab.options);
-    let (server, mut browser, mut guest) = (Server::start(web), Browser::start(), Recorder::new(1));
-    // On a busy host, these machines need more than five minutes for a new VM.
-    browser.patience *= 3;
+    let (server, browser, mut guest) = (Server::start(web), Browser::start(), Recorder::new(1));
     browser.open(&server.url(""));
     browser.wait_for("#verdict", &format!("{CLUSTER}: healthy"));
     until("the guest answers", || guest.resume().is_ok());

@@ -214,7 +214,7 @@ fn a_hung_guest_can_be_powered_off_and_a_run_can_be_cancelled() {
     browser.click("Close");
     browser.click("Cut power…");
     browser.run("Cut power");
-    until("the restart has ended", || server.get("runs/1").text.contains(">done<"));
+    browser.wait("the end of the restart", || server.get("runs/1").text.contains(">done<"));
     assert_ne!(boot_id(), before);
 
     browser.click("Shut down…");

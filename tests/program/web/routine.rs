@@ -3,7 +3,6 @@
 use super::browser::Browser;
 use super::simulated::Cluster;
 use super::site::{Site, add_users, log_in};
-use crate::sshd::until;
 
 /// Opens a page of node1 as the administrator. The login has to return to that page.
 fn begin(path: &str) -> (Cluster, Site, Browser) {
@@ -158,7 +157,7 @@ fn settings_are_revisions_and_an_older_backup_is_restored() {
     for (button, file, content) in [("Download this folder", "etc.tar", "hel"), ("a <b>.txt", "a__b_.txt", "hello")] {
         browser.click(button);
         let file = browser.profile.path().join(file);
-        until("the download has ended", || std::fs::read_to_string(&file).is_ok_and(|text| text == content));
+        browser.wait("the download", || std::fs::read_to_string(&file).is_ok_and(|text| text == content));
     }
     // A download that breaks off must not look complete. A click could replace the page by the browser's error page.
     for (folder, is_complete) in [("/etc", true), ("/var", false)] {

@@ -13,9 +13,7 @@ use super::site::{add_users, log_in};
 fn each_role_logs_in_and_goes_on_at_the_other_node() {
     let install = ". tests/lab/lib.sh; offer 1 web & offer 2 web; wait; section web '{}'; hapair install; hapair install; said 'Nothing to do'";
     duct::cmd!("sh", "-c", install).run().unwrap();
-    let (lab, mut browser) = (Lab::attach().unwrap(), Browser::start());
-    // An emulated installer needs several minutes.
-    browser.patience *= 3;
+    let (lab, browser) = (Lab::attach().unwrap(), Browser::start());
     add_users(|script| lab.ssh(At::First, script).unwrap(), "vm01");
     let front_and_worker = "$(systemctl show -P MainPID hapair-web) $(pgrep -P $(cat /run/hapair-nginx.pid))";
     let owners =
