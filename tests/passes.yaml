@@ -99,6 +99,11 @@ drill-nodes:
   date: 2027-01-05T08:08:51Z
   seconds: 1611
   inputs: 25e1b8bb97227461
+encryption:
+  commit: c46ea064
+  date: 2027-01-09T18:44:36Z
+  seconds: 5441
+  inputs: 9d84decae84a7f36
 everyday-ocfs2:
   commit: 45e51124
   date: 2027-01-05T13:54:52Z
