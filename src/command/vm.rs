@@ -144,7 +144,6 @@ pub(crate) fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<Vm
         view: view.clone(),
         cluster_node,
         absent: session.absent,
-        is_restarting: status.under_way.iter().any(|run| run.command == format!("vm restart {name}")),
         keep_reserve: !session.setup.ignores(POOL_RESERVE),
         kvm: answers.hypervisor.kind == HypervisorKind::Kvm,
         shutdown_timeout: own.and_then(|vm| vm.shutdown_timeout).unwrap_or(Vm::SHUTDOWN_TIMEOUT),

@@ -106,8 +106,6 @@ pub struct VmState<'a> {
     pub cluster_node: At,
     /// The node that can't be reached.
     pub absent: Option<At>,
-    /// Whether another run is restarting the VM.
-    pub is_restarting: bool,
     /// Whether the check [`POOL_RESERVE`] applies.
     pub keep_reserve: bool,
     /// Whether the VM runs under KVM, which has to be notified when a disk has grown.
@@ -208,7 +206,10 @@ impl VmState<'_> {
             );
         }
         "vm-power-off".clone_into(&mut invocation.name);
-        Ok(invocation.with(json!({"host": host.map_or("", |host| self.nodes[host]), "stays_off": !self.is_restarting})))
+        // A stop that has already begun may belong to a restart, whose start must not be undone.
+        let begins_stop =
+            host.is_none() || !self.view.resources.iter().any(|it| it.id == self.name && it.is_target_stopped());
+        Ok(invocation.with(json!({"host": host.map_or("", |host| self.nodes[host]), "begins_stop": begins_stop})))
     }
 
     fn restart(&self, force: bool) -> Result<Invocation, Refusal> {
@@ -217,7 +218,7 @@ impl VmState<'_> {
         let mut invocation = if force { self.power_off() } else { self.stop() }?;
         let runs = self.runs_on().is_some();
         "vm-restart".clone_into(&mut invocation.name);
-        Ok(invocation.with(json!({"shuts_down": runs && !force, "cuts_power": runs && force, "stays_off": true})))
+        Ok(invocation.with(json!({"shuts_down": runs && !force, "cuts_power": runs && force, "begins_stop": true})))
     }
 
     fn refuse_unmanaged(&self) -> Result<(), Refusal> {

@@ -1,5 +1,5 @@
-# Cuts the power of the guest $1 on this node, which the cluster has been told to stop. $2: `true` under KVM. $3: `false` while
-# `hapair vm restart` waits for the guest.
+# Comes after locate.sh. Cuts the power of the guest $1 on this node, which the cluster has been told to stop. $2: `true` under KVM.
+# $3: `false` if another run has asked for the stop. That run may be a restart.
 apply() {
 	# A guest that ends before its stop has begun counts as crashed.
 	tries=0
@@ -8,21 +8,28 @@ apply() {
 		sleep 1
 	done
 	if [ "$2" != true ]; then
-		xl destroy "$1" || check "$@"
+		xl destroy "$1" || is_gone "$@"
 	else
 		# libvirtd may hang along with the guest.
-		timeout -k 2 20 virsh -q -c qemu:///system destroy --domain "$1" || check "$@" || kill -KILL "$pid"
+		timeout -k 2 20 virsh -q -c qemu:///system destroy --domain "$1" || is_gone "$@" || kill -KILL "$pid"
 	fi || return
 	rm -f "/run/hapair/no-button-$1"
 }
 
-check() {
+is_gone() {
 	if [ "$2" != true ]; then
 		! xl domid "$1" >/dev/null 2>&1
 	else
 		read -r pid 2>/dev/null <"/run/libvirt/qemu/$1.pid"
 		! grep -qaF "guest=$1," "/proc/${pid:-0}/cmdline" 2>/dev/null
-	fi && return
-	# The restart has seen the guest end, so the guest that runs now is a new one.
-	[ "$3" = false ] && [ "$(crm_resource --resource "$1" --meta --get-parameter target-role)" = Started ]
+	fi
+}
+
+check() {
+	if [ "$3" = true ]; then
+		is_gone "$@"
+	else
+		# Once a restart has set the role to Started, a guest that runs is a new one.
+		{ is_gone "$@" && runs_on "$1" ""; } || [ "$(crm_resource --resource "$1" --meta --get-parameter target-role)" = Started ]
+	fi
 }

@@ -8,7 +8,7 @@ refused:
   - a pool is full, because the stop would hang and the node would be fenced
   - the VM's node can't be reached, or is lost and has not been fenced yet
   - the cluster does not manage the VM, as in maintenance mode
-example: { limit: 900, stays_off: true }
+example: { limit: 900, begins_stop: true }
 actions:
   - on: "{{ host }}"
     if: host
@@ -17,6 +17,7 @@ actions:
       files: [no_button.sh]
       args: ["{{ vm }}"]
   - on: "{{ cluster_node }}"
+    if: begins_stop
     script:
       title: "tell the cluster to keep {{ vm }} off"
       files: [keep_off.sh]
@@ -25,9 +26,9 @@ actions:
     if: host
     script:
       title: "cut the power of {{ vm }}"
-      files: [power_off.sh]
-      args: ["{{ vm }}", "{{ kvm }}", "{{ stays_off }}"]
-      wait: "60"
+      files: [locate.sh, power_off.sh]
+      args: ["{{ vm }}", "{{ kvm }}", "{{ begins_stop }}"]
+      wait: "300"
   - include: vm-stop
-    if: stays_off
-summary: "{% if not stays_off %}The restart that is under way starts {{ vm }} again.{% endif %}"
+    if: begins_stop
+summary: "{% if not begins_stop %}If a restart was waiting for {{ vm }}, that restart starts the VM again.{% endif %}"

@@ -7,7 +7,7 @@ why: |
 refused:
   - the VM could not be stopped, or not be started afterwards
   - the cluster does not manage the VM, as in maintenance mode
-example: { limit: 900, shuts_down: true, cuts_power: false, stays_off: true }
+example: { limit: 900, shuts_down: true, cuts_power: false, begins_stop: true }
 actions:
   - include: vm-stop
     if: shuts_down

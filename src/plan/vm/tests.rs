@@ -38,7 +38,6 @@ fn found(disks: Option<Disks>, state: &str) -> VmState<'static> {
         view,
         cluster_node: At::First,
         absent: None,
-        is_restarting: false,
         keep_reserve: true,
         kvm: true,
         shutdown_timeout: 200,
@@ -74,6 +73,13 @@ fn power_is_cut_where_the_guest_runs_and_only_while_the_cluster_follows() {
     assert_eq!(plan(&running, &VmOperation::Restart { force: false }), Ok([&cut[3..], &start].concat()));
     assert_eq!(plan(&off, &reset), Ok(start));
     assert!(plan(&off, &VmOperation::PowerOff).is_ok_and(|steps| !steps.contains(&cut[2])));
+    let mut stopping = found(None, "node2");
+    stopping.view.resources[0].target = Some("Stopped".to_owned());
+    assert_eq!(
+        plan(&stopping, &VmOperation::PowerOff),
+        Ok(vec![cut[0].clone(), cut[2].clone()]),
+        "a restart may follow"
+    );
     let away = VmState { absent: Some(At::Second), ..found(None, "node2") };
     assert!(plan(&away, &VmOperation::PowerOff).is_err_and(|why| why.contains("can't be reached")));
     let mut unmanaged = running;
