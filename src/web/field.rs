@@ -131,13 +131,15 @@ impl Field {
     /// Converts a value of an API request to the text that a form would send.
     pub(super) fn parse_json(&self, value: Value) -> Result<String, String> {
         let is_any_text = matches!(self.kind, Kind::Setting | Kind::Input);
+        // In JSON Schema, 5.0 is an integer too.
+        let whole = value.as_f64().filter(|it| it.fract() == 0.0 && (0.0..=u32::MAX.into()).contains(it));
+        if let Some(number) = whole.filter(|_| self.is_number) {
+            return Ok(number.abs().to_string());
+        }
         let expected = match value {
             Value::Bool(is_set) if self.kind == Kind::Flag => return Ok(if is_set { "on" } else { "" }.to_owned()),
             _ if self.kind == Kind::Flag => "true or false".to_owned(),
             Value::Bool(value) if self.is_boolean() => return Ok(value.to_string()),
-            Value::Number(number) if self.is_number && number.as_u64().is_some_and(|it| it <= u32::MAX.into()) => {
-                return Ok(number.to_string());
-            }
             _ if self.kind == Kind::Item => "a whole number".to_owned(),
             Value::String(text) if self.choices.contains(&text) || is_any_text && text.is_empty() => return Ok(text),
             _ if !self.choices.is_empty() => format!("one of {:?}", self.choices),
@@ -151,5 +153,17 @@ impl Field {
             _ => "a string of one line that begins with a visible ASCII character".to_owned(),
         };
         Err(format!("{}: must be {expected}", self.name))
+    }
+}
+
+#[test]
+fn a_whole_number_is_accepted_in_each_of_its_spellings() {
+    let field = Field { is_number: true, ..Field::new("item", Kind::Item, "") };
+    let parse = |text: &str| field.parse_json(serde_json::from_str(text).unwrap()).ok();
+    for (text, number) in [("5", "5"), ("5.0", "5"), ("5e3", "5000"), ("-0.0", "0"), ("4294967295", "4294967295")] {
+        assert_eq!(parse(text).as_deref(), Some(number));
+    }
+    for text in ["5.5", "-1", "4294967296"] {
+        assert_eq!(parse(text), None, "{text}");
     }
 }

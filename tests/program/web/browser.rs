@@ -128,8 +128,10 @@ impl Browser {
         }
     }
 
+    /// A tab in `text` also matches a line break, because a narrow window stacks the cells of a row.
     pub(super) fn wait_for(&self, selector: &str, text: &str) {
-        self.wait(&format!("{text:?} in {selector}"), || self.text(selector).contains(text));
+        let stacked = |text: &str| text.replace('\t', "\n");
+        self.wait(&format!("{text:?} in {selector}"), || stacked(&self.text(selector)).contains(&stacked(text)));
     }
 
     pub(super) fn wait_until(&self, expression: &str) {
