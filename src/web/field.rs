@@ -113,6 +113,7 @@ impl Field {
         let choices: Vec<&str> = self.choices.iter().map(String::as_str).chain(is_setting.then_some("")).collect();
         let text = match self.kind {
             _ if !self.choices.is_empty() => json!({"type": "string", "enum": choices}),
+            Kind::Input if self.required => json!({"type": "string", "pattern": r"^[^\x00-\x1f\x7f-\x9f]+$"}),
             Kind::Setting | Kind::Input => json!({"type": "string", "pattern": r"^[^\x00-\x1f\x7f-\x9f]*$"}),
             _ => json!({"type": "string", "pattern": r"^[!-,.-~][^\x00-\x1f\x7f-\x9f]*$"}),
         };

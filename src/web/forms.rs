@@ -162,10 +162,13 @@ impl Form {
         }
         if self.button.section.is_some() && !stdin.is_empty() {
             words.push("--stdin".to_owned());
-        } else if self.button.section.is_some() && !words.iter().any(|word| word.contains('=')) {
-            return Err("Nothing was changed in this form.".to_owned());
         }
         Ok(Invocation { words, stdin })
+    }
+
+    /// Whether this is a form of settings, and its command sets none.
+    pub(super) fn changes_nothing(&self, Invocation { words, stdin }: &Invocation) -> bool {
+        self.button.section.is_some() && stdin.is_empty() && !words.iter().any(|word| word.contains('='))
     }
 
     /// The inverse of [`Self::invocation`]: the form values that produce the command line `line`, which must not contain

@@ -23,6 +23,9 @@ pub(super) fn find<'a>(app: &'a App, id: &str) -> Reply<&'a Form> {
 /// The command, and its line as it would be typed.
 fn command(app: &App, form: &Form, values: &Values) -> Reply<(Invocation, String)> {
     let mut invocation = form.invocation(values).map_err(Refusal::invalid)?;
+    if form.changes_nothing(&invocation) {
+        return Err(Refusal(StatusCode::CONFLICT, "Nothing was changed in this form.".to_owned()));
+    }
     invocation.words.extend(app.pair_options.iter().cloned());
     let line = format!("hapair {}", quote::line(&invocation.words));
     invocation.words.extend(["--format", "json"].map(str::to_owned));

@@ -32,7 +32,6 @@ fn a_vm_is_added_from_an_upload_edited_removed_and_brought_back() {
     // The console has opened by itself, but a simulated guest has no screen.
     browser.wait_for("#console-state", "no VNC screen");
     browser.click("Screen");
-    assert!(browser.errors().iter().all(|error| error.contains("rfb.js")));
     let stored = || cluster.on(2, "hapair config show 2>&1");
     assert!(stored().contains("node1:/var/lib/hapair-uploads/installer.iso"), "{}", stored());
 
@@ -77,7 +76,8 @@ fn a_vm_is_added_from_an_upload_edited_removed_and_brought_back() {
     browser.fill(&[("confirm", "shop")]);
     browser.run("Remove");
     assert!(!cluster.on(2, "lvs --noheadings -o lv_full_name").contains("shop"));
-    assert_eq!(browser.errors(), [""; 0]);
+    let errors = browser.errors();
+    assert!(errors.iter().all(|error| error.contains("rfb.js")), "{errors:?}");
 }
 
 /// libguestfs can't run on a simulated node, so this answers `hapair-backup files` in the protocol of
