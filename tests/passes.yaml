@@ -395,15 +395,20 @@ web:
   seconds: 651
   inputs: 055538892e14d6d1
 web-api:
-  commit: 1458dcbe
-  date: 2027-01-05T13:57:36Z
-  seconds: 148
-  inputs: 1d243ea8a7383185
+  commit: 7d74aaa8
+  date: 2027-01-09T19:56:46Z
+  seconds: 340
+  inputs: 0af93e9324c70e00
 web-daily:
   commit: 171b59b4
   date: 2027-01-03T03:09:08Z
   seconds: 1137
   inputs: ec9ea555b48c69a8
+web-routine:
+  commit: 7d74aaa8
+  date: 2027-01-09T20:06:45Z
+  seconds: 597
+  inputs: 5ae4b7f8ecf291a8
 web-team:
   commit: a2095fa1
   date: 2027-01-01T17:17:56Z
