@@ -160,10 +160,10 @@ in-use:
   seconds: 929
   inputs: ad49bbb4b7e6500a
 install-everyday:
-  commit: a5915838
-  date: 2027-01-08T10:44:44Z
-  seconds: 3175
-  inputs: 1f7f812f674fe485
+  commit: 820b4b35
+  date: 2027-01-09T23:51:08Z
+  seconds: 1552
+  inputs: a5e1f072b74d395f
 install-ocfs2:
   commit: a5915838
   date: 2027-01-08T10:58:48Z
