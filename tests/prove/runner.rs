@@ -1,7 +1,6 @@
 //! Chooses proofs, runs them, and records those that pass on committed files.
 
 use std::path::Path;
-use std::sync::Mutex;
 use std::time::Instant;
 
 use anyhow::{Result, bail, ensure};
@@ -16,8 +15,6 @@ use crate::{job, page};
 /// The sources of hapair. If any of them has uncommitted changes, a proof has not tested the program of its commit.
 const SOURCES: [&str; 5] = ["src", "steps", "templates", "Cargo", "build.rs"];
 
-static RECORDING: Mutex<()> = Mutex::new(());
-
 #[derive(clap::Args)]
 pub(crate) struct Selection {
     /// Proofs to run one after the other, by name, part, pair or command [default: the stalest]
@@ -25,9 +22,6 @@ pub(crate) struct Selection {
     /// Without names: start only the proofs that are expected to finish within this time
     #[arg(long, default_value_t = 60)]
     pub(crate) minutes: u64,
-    /// A proof to run in parallel, at a low priority
-    #[arg(long, value_name = "NAME")]
-    pub(crate) beside: Vec<String>,
 }
 
 pub(crate) struct Runner<'a> {
@@ -40,18 +34,14 @@ pub(crate) struct Runner<'a> {
 impl Runner<'_> {
     /// A proof that fails does not stop the others.
     pub(crate) fn run(&self, selection: &Selection, summary: &mut Summary) -> Result<()> {
-        let (named, beside) = (self.catalogue.named(&selection.names)?, self.catalogue.named(&selection.beside)?);
-        std::thread::scope(|scope| {
-            let beside = scope.spawn(|| beside.iter().map(|proof| self.prove(proof, true)).collect::<Result<Vec<_>>>());
-            if named.is_empty() {
-                self.stalest(selection.minutes, summary)?;
-            }
-            for proof in named {
-                summary.phases.push(self.prove(proof, false)?);
-            }
-            summary.phases.extend(beside.join().expect("a proof does not panic")?);
-            Ok(())
-        })
+        let named = self.catalogue.named(&selection.names)?;
+        if named.is_empty() {
+            self.stalest(selection.minutes, summary)?;
+        }
+        for proof in named {
+            summary.phases.push(self.prove(proof)?);
+        }
+        Ok(())
     }
 
     fn stalest(&self, minutes: u64, summary: &mut Summary) -> Result<()> {
@@ -60,7 +50,7 @@ impl Runner<'_> {
         let all = Passes::load(self.root)?.stalest_first(self.catalogue, &Checkout::read(self.root)?);
         for (_, proof) in all.into_iter().filter(|(state, _)| *state != State::Current) {
             if began.elapsed().as_secs() / 60 + proof.minutes <= minutes {
-                summary.phases.push(self.prove(proof, false)?);
+                summary.phases.push(self.prove(proof)?);
             } else {
                 left += 1;
             }
@@ -69,15 +59,11 @@ impl Runner<'_> {
         Ok(())
     }
 
-    fn prove(&self, proof: &Proof, in_background: bool) -> Result<Phase> {
+    fn prove(&self, proof: &Proof) -> Result<Phase> {
         let name = &proof.name;
         println!("== {name}, about {} min: {}", proof.minutes, proof.command.trim_end());
         let before = self.committed(proof).inspect_err(|why| println!("== {name} will not be recorded: {why:#}"));
-        let command = duct::cmd!("nice", "-n", if in_background { "10" } else { "0" }, "sh", "-ec", &proof.command);
-        let mut ended = job::run(self.root, name, &command, !in_background)?;
-        if in_background {
-            println!("== {name} has ended:\n{}", ended.output);
-        }
+        let mut ended = job::run(self.root, name, &duct::cmd!("sh", "-ec", &proof.command), true)?;
         if ended.output.lines().any(|line| line == "running 0 tests") {
             println!("== {name}: a filter in its command matches no test; correct it in the catalogue");
             ended.success = false;
@@ -109,7 +95,6 @@ impl Runner<'_> {
         let inputs = before.hash(proof);
         ensure!(self.committed(proof)?.hash(proof) == inputs, "its inputs changed while it ran");
         let date = Timestamp::now().round(Unit::Second)?;
-        let _alone = RECORDING.lock();
         Passes::record(self.root, proof, Pass { commit: before.commit.clone(), date, seconds, inputs })?;
         page::write(self.root, self.catalogue)
     }

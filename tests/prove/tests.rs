@@ -84,7 +84,7 @@ impl Repository {
     /// Returns the names of what has run, and the closing line.
     fn run(&self, names: &[&str], minutes: u64, altered_by: Option<&str>) -> anyhow::Result<String> {
         let (root, mut summary) = (self.0.path(), Summary::new(None));
-        let selection = Selection { names: names.iter().map(|it| (*it).to_owned()).collect(), minutes, beside: vec![] };
+        let selection = Selection { names: names.iter().map(|it| (*it).to_owned()).collect(), minutes };
         Runner { root, catalogue: &Catalogue::load(root)?, altered_by }.run(&selection, &mut summary)?;
         let names: Vec<_> = summary.phases.iter().map(|phase| phase.name.as_str()).collect();
         Ok(format!("{}: {}", names.join(" "), summary.to_string().lines().last().unwrap()))
