@@ -16,9 +16,16 @@ use super::ticker;
 use crate::answers::Download;
 use crate::exit;
 use crate::node::{Output, interactive};
+use crate::pair::device::bytes;
 
 /// curl's exit codes when the server can't resume a partial download.
 const NOT_RESUMED: [i32; 2] = [33, 36];
+
+/// curl's exit code when the file exceeds `--max-filesize`.
+const TOO_LARGE: i32 = 63;
+
+/// The disk space in bytes that downloads and uploads leave free. A node whose system disk is full can't run its cluster.
+pub const RESERVE: u64 = 1 << 30;
 
 /// Maximum number of attempts when the connection keeps breaking.
 const TRIES: usize = 5;
@@ -38,7 +45,13 @@ pub fn fetch(download: &Download, path: &Path) -> Result<()> {
     let mut output = Output::default();
     for _ in 0..TRIES {
         let before = size(&part);
-        output = curl(download, &part, &headers)?;
+        let room = room(folder)?;
+        output = curl(download, &part, &headers, room)?;
+        if output.code == TOO_LARGE {
+            let what = format!("{url} is larger than the {} that can be spared in {}", bytes(room), folder.display());
+            let next = "free some space there, or download the file to another disk and give its path";
+            return Err(refused(None, what, next).into());
+        }
         // HTTP 416: the partial file is at least as long as the file on the server.
         if NOT_RESUMED.contains(&output.code) || output.errors().contains("error: 416") {
             fs::remove_file(&part).with_context(|| format!("removing {}", part.display()))?;
@@ -77,6 +90,14 @@ pub fn fetch(download: &Download, path: &Path) -> Result<()> {
     file.sync_all().and_then(|()| fs::rename(&part, path)).with_context(|| format!("writing {}", path.display()))
 }
 
+/// The bytes that a download may still take. On a nearly full disk, a small image may take half of the free space.
+fn room(folder: &Path) -> Result<u64> {
+    let disk =
+        rustix::fs::statvfs(folder).with_context(|| format!("reading the free space of {}", folder.display()))?;
+    let free = disk.f_bavail * disk.f_frsize;
+    Ok(free - RESERVE.min(free / 2))
+}
+
 fn size(path: &Path) -> u64 {
     path.metadata().map_or(0, |file| file.len())
 }
@@ -89,7 +110,7 @@ fn header(file: &Path, name: &str) -> Option<String> {
     headers.find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim().to_owned())
 }
 
-fn curl(download: &Download, part: &Path, headers: &Path) -> Result<Output> {
+fn curl(download: &Download, part: &Path, headers: &Path, room: u64) -> Result<Output> {
     // The file on the server may have changed since the partial download. Without a checksum, only the server can
     // detect that.
     let version =
@@ -102,6 +123,8 @@ fn curl(download: &Download, part: &Path, headers: &Path) -> Result<Output> {
     for (option, path) in [("--output", part), ("--dump-header", headers)] {
         words.extend([option.to_owned(), path.to_string_lossy().into_owned()]);
     }
+    // curl takes 0 for no limit.
+    words.extend(["--max-filesize".to_owned(), room.max(1).to_string()]);
     if resumes {
         words.extend(["--continue-at", "-"].map(str::to_owned));
         words.extend(version.into_iter().flat_map(|version| ["--header".to_owned(), format!("If-Range: {version}")]));
@@ -178,6 +201,12 @@ mod tests {
     fn a_file_that_was_replaced_is_not_mixed_with_the_old_one() {
         const NEW: &str = "200 OK\nContent-Length: 10\nETag: \"2\"\n\nabcdefghij";
         assert_eq!(fetched(&[BROKEN, NEW, NEW], None).0.as_deref(), Ok("abcdefghij"));
+    }
+
+    #[test]
+    fn a_file_that_would_fill_the_disk_is_refused_before_its_first_byte() {
+        let (result, requests) = fetched(&["200 OK\nContent-Length: 900000000000000000\n\n0"], None);
+        assert!(result.unwrap_err().contains("that can be spared in") && requests.len() == 1);
     }
 
     #[test]

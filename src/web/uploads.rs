@@ -17,10 +17,9 @@ use crate::command::operation::node_named;
 use crate::node::Cmd;
 use crate::pair::device::bytes;
 use crate::run::audit::Topic;
+use crate::run::download::RESERVE;
 
 const LARGEST: u64 = 256 << 30;
-/// The disk space in bytes that uploads must leave free for the node itself.
-const RESERVE: u64 = 1 << 30;
 /// The pattern of a valid file name, for the OpenAPI description.
 pub(super) const NAME: &str = "^[A-Za-z0-9][A-Za-z0-9._+-]{0,127}$";
 
