@@ -109,7 +109,7 @@ proofs:
     command: cargo test --offline --test rehearsal -- --ignored --nocapture two_fresh_machines
     inputs: [ENGINE, INSTALL, FENCING, PER_VM, STATUS, OPERATIONS, VMS, BACKUP, NETWORK, src/diagnosis/preflight, src/command/check,
       src/command/config, src/command/plan, tests/scenarios/everyday]
-    minutes: 21
+    minutes: 26
   - name: install-ocfs2
     part_of: [release-set]
     claim: with OCFS2 on Debian 13, the installation, fencing and a live migration work, and a second installation changes nothing
@@ -441,9 +441,10 @@ proofs:
   - name: web-team
     part_of: [release-set]
     claim: in Chromium, a user of each role logs in to the web page that the nodes serve over HTTPS; both consoles work, and also work on the
-      other node after a power failure; a guest is installed from an uploaded ISO
+      other node after a power failure; a guest is installed from an uploaded ISO, and another boots an ISO from a URL
     pair: saved
     command: |
+      tests/tools guests
       tests/guests/build target/guests
       tests/lab/packages web nginx,node-xterm,novnc
       tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::team_machines
@@ -458,7 +459,7 @@ proofs:
       target/tools/schemathesis/bin/pip -q install 'schemathesis==4.*' openapi-python-client
       cargo test --offline --test program -- --ignored --nocapture the_api_keeps a_generated_client
     inputs: [src/web, src/cli, tests/program/web]
-    minutes: 3
+    minutes: 6
   - name: web-routine
     claim: on the simulated pair, an administrator's routine work is done in Chromium at 400 pixels by clicking, and at 1300 pixels by keyboard alone
     pair: none
@@ -466,7 +467,7 @@ proofs:
       WIDTH=400 cargo test --offline --test program -- web::routine web::accounts
       KEYBOARD=1 cargo test --offline --test program -- web::routine web::accounts
     inputs: [src/web, src/features/users, tests/program/web]
-    minutes: 8
+    minutes: 10
   - name: web-daily
     claim: in Chromium, the web page manages devices, restarts, clones and CDs, and provides the History and the report
     pair: saved

@@ -3,7 +3,7 @@
 use hapair::node::At;
 
 use super::browser::Browser;
-use super::installer::install_a_guest;
+use super::installer::{boot_from_a_url, install_a_guest};
 use super::lab::{Lab, NODES};
 use super::machines::HAS_PICTURE;
 use super::site::{add_users, log_in};
@@ -43,6 +43,7 @@ fn each_role_logs_in_and_goes_on_at_the_other_node() {
                 lab.ssh(at, "test -e /sys/class/net/lan/brif/vec2").unwrap();
             }
             install_a_guest(&browser);
+            boot_from_a_url(&browser);
         }
         browser.click("Log out");
         browser.wait_for("h1", "Log in");
