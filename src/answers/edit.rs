@@ -69,6 +69,13 @@ pub fn set(source: &str, path: &str, value: &str) -> Result<String> {
     Ok(written)
 }
 
+/// The text with a new, empty section.
+pub(super) fn add_section(source: &str, key: &str) -> Option<String> {
+    let text = set(source, key, EMPTY_LIST).ok()?;
+    let start = find(&text, key)?.at.start;
+    Some(splice(&text.chars().collect::<Vec<_>>(), start..start + EMPTY_LIST.len(), "{}"))
+}
+
 /// The text without an item of a list, such as `vms[2]`, and without the comments in that item; those above it stay.
 ///
 /// # Errors

@@ -11,6 +11,9 @@ use super::{MASK, Secret, edit};
 /// The lists whose items are identified by a key instead of by position, since positions shift.
 const NAMED_BY: [(&str, &str); 3] = [("vms", "name"), ("bonds", "name"), ("networks", "bridge")];
 
+/// The sections that switch something on even if they have no keys. The presence of such a section is a setting of its own.
+const SWITCHES: [&str; 1] = ["web"];
+
 /// The content of each file and variable that the answers refer to, keyed by `PATH` or `env:NAME`.
 pub type ReferencedContent = BTreeMap<String, Secret>;
 
@@ -158,6 +161,9 @@ fn part(key: &str) -> &str {
 }
 
 fn leaves(node: &Node, key: &str, path: &str, found: &mut dyn FnMut(&str, &str, &Node, &str)) {
+    if SWITCHES.contains(&key) {
+        found(key, path, node, "{}");
+    }
     match &node.value {
         Value::Scalar(text) => found(key, path, node, text),
         Value::Map(entries) => {
@@ -196,6 +202,9 @@ impl Change<'_> {
                 _ => None,
             };
         };
+        if SWITCHES.contains(&self.key) {
+            return if there.has_part(own) { Some(text.to_owned()) } else { edit::add_section(text, own) };
+        }
         let place = match (there.path_of_part(own), own.split_once('[')) {
             (Some(path), _) => path.to_owned(),
             (None, None) => own.to_owned(),
@@ -244,6 +253,22 @@ mod tests {
             "nodes: [{name: a, ssh: local}]\nvms: [{name: x, memory: 1G}, {name: y}]\nbackup: {password: 'file:a'}\n";
         let new = "# note\r\nbackup:\r\n  password: env:B\r\nvms:\r\n- name: y\r\n- memory: '1G'\r\n  name: x\r\nnodes:\r\n- {name: a, ssh: me@a, host_key: k}\r\nnetworks: []\r\n";
         assert_eq!(changes(old, new), [""; 0]);
+    }
+
+    #[test]
+    fn a_section_without_keys_switches_the_web_page_on() {
+        const OFF: &str = "cluster: büro\n";
+        let settings = |text: &str| Settings::of(text, &ReferencedContent::new());
+        for section in ["web: {}", "web:", "web: { proxies: [] }", "web:\n  port: 8443"] {
+            let on = format!("{OFF}{section}\n");
+            assert_eq!(changes(OFF, &on)[0], "web: {} (added)");
+            for (old, new) in [(OFF, &*on), (&on, OFF)] {
+                let (before, after) = (settings(old), settings(new));
+                let apply = |text: String, change: &Change<'_>| change.apply(&text, &after).unwrap();
+                assert_eq!(changes(&before.changes(&after).iter().fold(old.to_owned(), apply), new), [""; 0]);
+            }
+        }
+        assert_eq!(changes("web: {}", "web: { port: 8443 }"), ["web.port: 8443 (added)"]);
     }
 
     #[test]
