@@ -13,7 +13,8 @@ needs: [vms]
 when: { web: [set, removed] }
 takes: a minute
 actions:
-  - packages: { names: nginx openssl node-xterm novnc, hold: nginx }
+  # A node downloads the ISO or image whose URL is entered in the page.
+  - packages: { names: nginx openssl node-xterm novnc curl ca-certificates, hold: nginx }
     when: &set { web: set }
   - own-program: { path: /usr/local/bin/hapair }
     when: *set

@@ -446,10 +446,10 @@ proofs:
     command: |
       tests/tools guests
       tests/guests/build target/guests
-      tests/lab/packages web nginx,node-xterm,novnc
+      tests/lab/packages web nginx,node-xterm,novnc,curl,ca-certificates
       tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::team_machines
     inputs: [src/web, src/features/users, src/time.rs, steps/17i*, templates/web, tests/program/web, tests/guests]
-    minutes: 25
+    minutes: 40
   - name: web-api
     claim: on the simulated pair, schemathesis finds no deviation of the API from its OpenAPI description; only a user with the operator role can
       start operations; a client that is generated from the description manages a VM from its creation to its removal
