@@ -24,6 +24,13 @@ const NOT_RESUMED: [i32; 2] = [33, 36];
 /// curl's exit code when the file exceeds `--max-filesize`.
 const TOO_LARGE: i32 = 63;
 
+/// Runs curl with a limit on the size of its files, given in blocks of 512 bytes. Before version 8.4, curl applies
+/// `--max-filesize` only to a size that the server announces.
+const LIMITED_CURL: &str = r#"trap '' XFSZ; ulimit -f "$1"; shift; exec curl "$@""#;
+
+/// The shell's exit code when a program is not installed.
+const NOT_INSTALLED: i32 = 127;
+
 /// The disk space in bytes that downloads and uploads leave free. A node whose system disk is full can't run its cluster.
 pub const RESERVE: u64 = 1 << 30;
 
@@ -33,6 +40,11 @@ const TRIES: usize = 5;
 /// Downloads the file to `path` unless it exists. The file appears at `path` only when it is complete and has the right
 /// checksum.
 pub fn fetch(download: &Download, path: &Path) -> Result<()> {
+    fetch_within(download, path, room)
+}
+
+/// `room` returns how many more bytes may be written to a folder.
+fn fetch_within(download: &Download, path: &Path, room: fn(&Path) -> Result<u64>) -> Result<()> {
     if path.exists() {
         return Ok(());
     }
@@ -47,7 +59,9 @@ pub fn fetch(download: &Download, path: &Path) -> Result<()> {
         let before = size(&part);
         let room = room(folder)?;
         output = curl(download, &part, &headers, room)?;
-        if output.code == TOO_LARGE {
+        if output.code == TOO_LARGE || !output.ok() && size(&part) >= before + room {
+            // curl creates no file if the announced size is too large.
+            let _ = fs::remove_file(&part);
             let what = format!("{url} is larger than the {} that can be spared in {}", bytes(room), folder.display());
             let next = "free some space there, or download the file to another disk and give its path";
             return Err(refused(None, what, next).into());
@@ -148,11 +162,16 @@ fn curl(download: &Download, part: &Path, headers: &Path, room: u64) -> Result<O
         }
         bar.set_position(size(part));
     };
-    let output = ticker::during(Duration::from_millis(250), show, || interactive::run_local("curl", &words));
+    let blocks = (size(part) + room).div_ceil(512).to_string();
+    words.splice(..0, ["-c", LIMITED_CURL, "sh", &blocks].map(str::to_owned));
+    let output = ticker::during(Duration::from_millis(250), show, || interactive::run_local("sh", &words));
     bar.finish_and_clear();
-    Ok(output.map_err(|error| {
-        refused(None, format!("curl can't be started here: {error}"), "install it: apt install curl")
-    })?)
+    match output? {
+        Output { code: NOT_INSTALLED, .. } => {
+            Err(refused(None, "curl is not installed here".to_owned(), "install it: apt install curl").into())
+        }
+        output => Ok(output),
+    }
 }
 
 #[cfg(test)]
@@ -207,6 +226,16 @@ mod tests {
     fn a_file_that_would_fill_the_disk_is_refused_before_its_first_byte() {
         let (result, requests) = fetched(&["200 OK\nContent-Length: 900000000000000000\n\n0"], None);
         assert!(result.unwrap_err().contains("that can be spared in") && requests.len() == 1);
+    }
+
+    #[test]
+    fn a_file_of_unannounced_size_is_refused_and_removed_when_it_has_used_the_room() {
+        let answers = vec![&*format!("200 OK\n\n{}", "x".repeat(4096)).leak()].leak();
+        let (folder, (url, server)) = (tempfile::tempdir().unwrap(), server(answers));
+        let path = folder.path().join("image");
+        let error = fetch_within(&Download { url, sha256: None }, &path, |_| Ok(1024)).unwrap_err();
+        assert!(format!("{error:#}").contains("is larger than the 1 KiB"), "{error:#}");
+        assert!(!path.exists() && !path.with_extension("part").exists() && server.join().unwrap().len() == 1);
     }
 
     #[test]
