@@ -258,9 +258,11 @@ impl Timeline<'_> {
 
     /// Marks a VM as new, so that its first start does not count as a failover: an install tests fencing and then
     /// defines the VMs. A node probes each new resource, but also all existing resources when it boots, so a VM is new
-    /// only if neither journal has mentioned it before.
+    /// only if neither journal has mentioned it before. If the peer's journal is missing, the peer must have rejoined
+    /// before the probe, because a failover would not have waited for the peer.
     fn probed(&mut self, at: At, vm: String) {
-        if self.fenced[at.peer()].is_some() && self.has_journal[at.peer()] {
+        let peer = at.peer();
+        if self.fenced[peer].is_some() && (self.has_journal[peer] || self.absent[peer].is_none()) {
             self.guests.entry(vm).or_insert(Guest { is_new: true, ..Guest::default() });
         }
     }

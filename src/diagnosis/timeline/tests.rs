@@ -195,6 +195,8 @@ fn the_first_start_after_the_proof_of_the_fencing_is_no_takeover() {
     };
     assert_eq!(told_with(&[probe], Some(&[])), "node-fenced vm-started");
     assert_eq!(told_with(&[probe], Some(&[(119, probe.1)])), "node-fenced vm-started");
+    let back = " notice: Node b state is now member ";
+    assert_eq!(told_with(&[(110, back), probe], None), "node-fenced vm-started");
     assert!(
         told_with(&[probe, (200, FENCED), (210, "start ok")], Some(&[(140, "migrate_from ok")]))
             .ends_with("(NodeLost 10)")
@@ -203,6 +205,7 @@ fn the_first_start_after_the_proof_of_the_fencing_is_no_takeover() {
         // The survivor has rebooted, and the fenced node's journal either mentions the guest or is missing.
         (&[probe][..], Some(&[(10, "start ok")][..])),
         (&[probe], None),
+        (&[probe, (125, back)], None),
         // The guest's start has been rotated out of the journals. The fenced node probes when it returns; the survivor
         // probed at its own boot.
         (&[], Some(&[probe])),

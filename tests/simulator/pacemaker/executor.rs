@@ -168,7 +168,8 @@ fn finish(world: &mut World, node: usize, mut action: Action, outcome: &Outcome)
         (2, ..) => "Timed Out".to_owned(),
         (.., reason) => format!("error ({reason})"),
     };
-    if operation != "monitor" || has_failed && interval > 0 {
+    if interval == 0 || has_failed {
+        let operation = if operation == "monitor" && interval == 0 { "probe" } else { operation };
         journal::log(
             world,
             node,
