@@ -12,7 +12,7 @@ use super::{MASK, Secret, edit};
 const NAMED_BY: [(&str, &str); 3] = [("vms", "name"), ("bonds", "name"), ("networks", "bridge")];
 
 /// The sections that switch something on even if they have no keys. The presence of such a section is a setting of its own.
-const SWITCHES: [&str; 1] = ["web"];
+pub const SWITCHES: [&str; 1] = ["web"];
 
 /// The content of each file and variable that the answers refer to, keyed by `PATH` or `env:NAME`.
 pub type ReferencedContent = BTreeMap<String, Secret>;

@@ -5,6 +5,7 @@ use std::io::{Read as _, stdin};
 use anyhow::{Result, ensure};
 
 use crate::answers::load::value;
+use crate::answers::settings::SWITCHES;
 use crate::answers::tree::Value;
 use crate::answers::{edit, fields};
 use crate::exit::WrongUsage;
@@ -79,8 +80,7 @@ fn remove(text: &str, path: &str) -> Result<String> {
     let parent = path.rsplit_once(if is_item { '[' } else { '.' }).map_or("", |(parent, _)| parent);
     let is_last = match edit::find(text, parent).map(|node| node.value) {
         Some(Value::List(items)) => items.len() == 1,
-        // An empty `web` still switches the page on.
-        Some(Value::Map(entries)) => entries.len() == 1 && parent != "web",
+        Some(Value::Map(entries)) => entries.len() == 1 && !SWITCHES.contains(&parent),
         _ => false,
     };
     match edit::find(text, path) {
