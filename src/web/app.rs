@@ -65,6 +65,7 @@ impl App {
         tera.register_filter("time", |text: &str, _: Kwargs, _: &State<'_>| crate::time::reformat(text));
         tera.register_filter("bytes", |count: u64, _: Kwargs, _: &State<'_>| bytes(count));
         tera.register_filter("exact_size", |count: u64, _: Kwargs, _: &State<'_>| overview::size(count >> 20));
+        tera.register_filter("with_code", |text: &str, _: Kwargs, _: &State<'_>| with_code(text));
         let pages = PAGES.files().filter_map(|file| Some((file.path().to_str()?, file.contents_utf8()?)));
         tera.add_raw_templates(pages).map_err(|error| anyhow!("a page can't be read: {error}"))?;
         let is_service = matches!(door, AccessMode::Login(_));
@@ -111,6 +112,16 @@ impl App {
     }
 }
 
+/// Turns a message into HTML, in which the parts between backticks are marked as code.
+fn with_code(message: &str) -> tera::TeraResult<tera::Value> {
+    let mut escaped = Vec::new();
+    tera::escape_html(message, &mut escaped)?;
+    let escaped = String::from_utf8_lossy(&escaped);
+    let mark =
+        |(index, part): (usize, &str)| if index % 2 == 1 { format!("<code>{part}</code>") } else { part.to_owned() };
+    Ok(tera::Value::safe_string(&escaped.split('`').enumerate().map(mark).collect::<String>()))
+}
+
 /// One authenticated request.
 pub(super) struct RequestContext<'a> {
     pub(super) app: &'a App,
@@ -139,5 +150,16 @@ impl RequestContext<'_> {
     /// Adds an entry to the audit log, which the History page shows.
     pub(super) fn audit(&self, topic: Topic, what: &str) {
         self.person.name.iter().for_each(|name| audit::write(name, self.client, topic, what));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::with_code;
+
+    #[test]
+    fn a_message_stays_text_inside_and_outside_its_code() {
+        let html = with_code("<b> failed: run `a && <i>`, or `b").unwrap();
+        assert_eq!(html.as_str(), Some("&lt;b&gt; failed: run <code>a &amp;&amp; &lt;i&gt;</code>, or <code>b</code>"));
     }
 }

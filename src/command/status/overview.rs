@@ -238,11 +238,11 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
         text: format!("{} busy", figures::percent(usage.cpu)),
     });
     let pools = node.iter().flat_map(|node| &node.pools).map(|(name, room)| {
-        let percent = room.fullest();
-        let text = match sample.pools.get(name) {
-            _ if room.metadata > room.data && percent >= 50 => format!("{percent} % of its metadata"),
-            Some(pool) => figures::of_pool(*pool),
-            None => format!("{percent} % full"),
+        let fullest = room.fullest();
+        let (percent, text) = match sample.pools.get(name) {
+            _ if room.metadata > room.data && fullest >= 50 => (fullest, format!("{fullest} % of its metadata")),
+            Some(pool) => ((pool.used * 100).checked_div(pool.size).unwrap_or(0), figures::of_pool(*pool)),
+            None => (fullest, format!("{fullest} % full")),
         };
         Gauge {
             label: if name == crate::answers::MAIN_POOL { "Pool".to_owned() } else { format!("Pool {name}") },

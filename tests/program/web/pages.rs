@@ -19,6 +19,7 @@ fn the_overview_follows_the_pair_until_both_nodes_are_gone() {
     browser.open(&server.url(""));
     browser.wait_for("#verdict", "office: healthy");
     browser.wait_for(NODE1, "if node1 is lost: web, archive would start on node2");
+    browser.wait_for(&format!("{NODE1} code"), "hapair recover alone node2");
     browser.set_size(360, 700);
     assert_eq!(browser.value("document.documentElement.scrollWidth <= innerWidth"), true);
 
@@ -244,6 +245,8 @@ fn a_failover_offers_no_override_and_is_reported_afterwards() {
     browser.wait_until("!!document.querySelector('#failover') && !document.body.innerText.includes('recover alone')");
     cluster.switch("pause-ms 100");
     browser.wait_for("#restarts tr", "db was started on node1");
+    // The first start of each VM followed the installation's fencing test, and was not a restart.
+    assert_eq!(browser.value("document.querySelectorAll('#restarts tr').length"), 1);
 }
 
 #[test]
