@@ -1,5 +1,5 @@
 #!/bin/sh
-# The cluster ocfs2, step by step, starting from two new machines. No node was contacted: the commands that hapair 0.3.0 runs.
+# The cluster ocfs2, step by step, starting from two new machines. No node was contacted: the commands that hapair 0.4.0 runs.
 # hapair itself checks the nodes before and after each of them and refuses anything dangerous; here that is up to you.
 # All data on the devices is lost.
 # It generates random keys for the cluster and for DRBD when it runs.
@@ -1498,7 +1498,7 @@ wait_for both 7200 'rc=; [ ! -r /run/hapair/packages.rc ] || read -r rc _ </run/
 
 # write /etc/xen/xend-config.sxp
 write 1 /etc/xen/xend-config.sxp 0644 root:root %2Fetc%2Fxen%2Fxend-config.sxp '' <<'END'
-# Made by hapair 0.3.0. xend refuses to take over a running VM unless it is told to listen.
+# Made by hapair 0.4.0. xend refuses to take over a running VM unless it is told to listen.
 (xend-relocation-server yes)
 (xend-relocation-port 8002)
 # Only on the cluster's own network, and only for these two: whoever may connect here can put a VM on this machine.
@@ -1512,7 +1512,7 @@ write 1 /etc/xen/xend-config.sxp 0644 root:root %2Fetc%2Fxen%2Fxend-config.sxp '
 (vncpasswd '')
 END
 write 2 /etc/xen/xend-config.sxp 0644 root:root %2Fetc%2Fxen%2Fxend-config.sxp '' <<'END'
-# Made by hapair 0.3.0. xend refuses to take over a running VM unless it is told to listen.
+# Made by hapair 0.4.0. xend refuses to take over a running VM unless it is told to listen.
 (xend-relocation-server yes)
 (xend-relocation-port 8002)
 # Only on the cluster's own network, and only for these two: whoever may connect here can put a VM on this machine.
@@ -1872,7 +1872,7 @@ done <"$1"
 
 # write /etc/ha.d/ha.cf
 write both /etc/ha.d/ha.cf 0644 root:root %2Fetc%2Fha.d%2Fha.cf '' <<'END'
-# Made by hapair 0.3.0. The same on both nodes.
+# Made by hapair 0.4.0. The same on both nodes.
 logfacility daemon
 keepalive 2
 warntime 10
@@ -1900,7 +1900,7 @@ write both /etc/ha.d/authkeys 0600 root:root %2Fetc%2Fha.d%2Fauthkeys '' <"$work
 # write /root/cluster/ready.sh
 write both /root/cluster/ready.sh 0755 root:root %2Froot%2Fcluster%2Fready.sh '' <<'END'
 #!/bin/sh
-# Made by hapair 0.3.0. Usage: ready.sh members|fencing|vm NAME|all
+# Made by hapair 0.4.0. Usage: ready.sh members|fencing|vm NAME|all
 # Whether the cluster of Heartbeat 2 stands, as this node sees it (exit code 0); otherwise it says what is missing.
 
 mount='/drbd0'
@@ -1976,7 +1976,7 @@ wait_for both 300 'sh /root/cluster/ready.sh members'
 # write /root/cluster/load.sh
 write both /root/cluster/load.sh 0755 root:root %2Froot%2Fcluster%2Fload.sh '' <<'END'
 #!/bin/sh
-# Made by hapair 0.3.0. Usage: load.sh check|load SECTION FILE
+# Made by hapair 0.4.0. Usage: load.sh check|load SECTION FILE
 # Loads an object into the CIB of Heartbeat 2, or tells whether it is there as the file has it (exit code 0).
 # `cibadmin -C` refuses what exists (21), `-M` what does not (22): so the one, then the other. Both need `-o`.
 
@@ -2145,7 +2145,7 @@ write both /etc/init.d/mountdrbd.sh 0755 root:root %2Fetc%2Finit.d%2Fmountdrbd.s
 # Default-Stop:      0 1 6
 # Short-Description: DRBD resource Primary and mounted, before the cluster starts
 ### END INIT INFO
-# Made by hapair 0.3.0.
+# Made by hapair 0.4.0.
 # Waits for the peer, makes the DRBD resource Primary and mounts it: before the cluster starts any VM.
 # `stop` is the way back, and refuses while something still uses the mount.
 

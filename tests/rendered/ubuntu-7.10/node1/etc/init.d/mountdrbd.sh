@@ -9,7 +9,7 @@
 # Default-Stop:      0 1 6
 # Short-Description: DRBD resource Primary and mounted, before the cluster starts
 ### END INIT INFO
-# Made by hapair 0.3.0.
+# Made by hapair 0.4.0.
 # Waits for the peer, makes the DRBD resource Primary and mounts it: before the cluster starts any VM.
 # `stop` is the way back, and refuses while something still uses the mount.
 

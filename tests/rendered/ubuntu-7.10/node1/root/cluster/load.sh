@@ -1,5 +1,5 @@
 #!/bin/sh
-# Made by hapair 0.3.0. Usage: load.sh check|load SECTION FILE
+# Made by hapair 0.4.0. Usage: load.sh check|load SECTION FILE
 # Loads an object into the CIB of Heartbeat 2, or tells whether it is there as the file has it (exit code 0).
 # `cibadmin -C` refuses what exists (21), `-M` what does not (22): so the one, then the other. Both need `-o`.
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Made by hapair 0.3.0. Usage: ready.sh members|fencing|vm NAME|all
+# Made by hapair 0.4.0. Usage: ready.sh members|fencing|vm NAME|all
 # Whether the cluster of Heartbeat 2 stands, as this node sees it (exit code 0); otherwise it says what is missing.
 
 mount='/drbd0'
