@@ -184,6 +184,10 @@ impl Timeline<'_> {
                     self.fenced[lost] = Some((since, time));
                     self.absent[lost].get_or_insert(since);
                     self.lose(lost, since, Cause::NodeLost);
+                    if !self.has_journal[lost] {
+                        // A new guest may have started on that node.
+                        self.guests.values_mut().for_each(|guest| guest.is_new = false);
+                    }
                 }
                 self.add(time, "node-fenced", named(&victim), None, format!("{victim} was fenced"));
             }

@@ -197,6 +197,8 @@ fn the_first_start_after_the_proof_of_the_fencing_is_no_takeover() {
     assert_eq!(told_with(&[probe], Some(&[(119, probe.1)])), "node-fenced vm-started");
     let back = " notice: Node b state is now member ";
     assert_eq!(told_with(&[(110, back), probe], None), "node-fenced vm-started");
+    let started_on_the_peer = journal(1000, &[], &[(100, FENCED), (110, back), probe, (200, FENCED), (210, start.1)]);
+    assert_eq!(summary(&started_on_the_peer, None), "node-fenced node-fenced vm-started(NodeLost 10)");
     assert!(
         told_with(&[probe, (200, FENCED), (210, "start ok")], Some(&[(140, "migrate_from ok")]))
             .ends_with("(NodeLost 10)")
