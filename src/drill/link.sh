@@ -1,6 +1,6 @@
-# link.sh SECONDS PEER WHAT [PEER WHAT]... : drops all traffic to and from PEER that matches WHAT: udp, tcp:PORT or all. PEER is
-# an IPv4 address or, with `all`, a name, which stands for every address that this node knows for it. A timer ends the cut after
-# SECONDS, even if everything else is dead by then; unlink.sh ends it earlier.
+# link.sh SECONDS PEER WHAT [PEER WHAT]... : drops all traffic to and from PEER that matches WHAT: udp, esp, udp:PORT, tcp:PORT
+# or all. PEER is an IPv4 address or, with `all`, a name, which stands for every address that this node knows for it. A timer ends
+# the cut after SECONDS, even if everything else is dead by then; unlink.sh ends it earlier.
 mark=/run/hapair/drill-link
 seconds=$1
 shift
@@ -38,19 +38,20 @@ cut() {
         tc qdisc add dev "$dev" clsact || { take_back; exit 1; }
     fi
     case $peer in *:*) ip=ip6 bits=128 ;; *) ip=ip bits=32 ;; esac
+    case $what in tcp*) number=6 ;; udp*) number=17 ;; esp) number=50 ;; esac
     case $what in
         all)
             drop ingress match "$ip" src "$peer/$bits"
             drop egress match "$ip" dst "$peer/$bits"
             ;;
-        udp)
-            drop ingress match ip src "$peer/32" match ip protocol 17 0xff
-            drop egress match ip dst "$peer/32" match ip protocol 17 0xff
+        udp | esp)
+            drop ingress match ip src "$peer/32" match ip protocol "$number" 0xff
+            drop egress match ip dst "$peer/32" match ip protocol "$number" 0xff
             ;;
-        tcp:*)
+        udp:* | tcp:*)
             for end in dport sport; do
-                drop ingress match ip src "$peer/32" match ip protocol 6 0xff match ip "$end" "${what#tcp:}" 0xffff
-                drop egress match ip dst "$peer/32" match ip protocol 6 0xff match ip "$end" "${what#tcp:}" 0xffff
+                drop ingress match ip src "$peer/32" match ip protocol "$number" 0xff match ip "$end" "${what#*:}" 0xffff
+                drop egress match ip dst "$peer/32" match ip protocol "$number" 0xff match ip "$end" "${what#*:}" 0xffff
             done
             ;;
     esac

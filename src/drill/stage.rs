@@ -34,6 +34,9 @@ const NO_FENCING_MAX_SECONDS: u64 = 120;
 /// OCFS2's port (`templates/ocfs2/`).
 const O2CB: u16 = 7777;
 
+/// Corosync's traffic on its first link. Other UDP traffic keeps an encrypted replication link alive, and must pass.
+const FIRST_RING: &str = "udp:5405";
+
 /// Resets or crashes the node with the SysRq key `$1`, after one second so that the command can still return.
 const SYSRQ_SCRIPT: &str =
     "setsid sh -c 'sleep 1; echo \"$1\" >/proc/sysrq-trigger' sh \"$1\" </dev/null >/dev/null 2>&1 &";
@@ -155,13 +158,14 @@ impl ScenarioContext<'_> {
             Part::Power => vec![stage(vec![sysrq(at, "b")], Until::Booted(at))],
             Part::Panic => vec![stage(vec![sysrq(at, "c")], Until::Booted(at))],
             Part::ClusterLink => {
-                vec![stage(vec![Self::cut(at, CUT, &self.first_address_cuts(at, ["udp".to_owned()]))], answered)]
+                vec![stage(vec![Self::cut(at, CUT, &self.first_address_cuts(at, [FIRST_RING.to_owned()]))], answered)]
             }
             Part::ReplicationLink => {
                 let o2cb = (self.answers.storage.layout == Layout::Ocfs2).then_some(O2CB);
                 let ports = self.mirrors.iter().map(|mirror| mirror.port).chain(o2cb);
-                let ports = self.first_address_cuts(at, ports.map(|port| format!("tcp:{port}")));
-                vec![stage(vec![Self::cut(at, CUT, &ports)], answered)]
+                // On an encrypted link, the filters see these ports' traffic only as ESP.
+                let traffic = ports.map(|port| format!("tcp:{port}")).chain(["esp".to_owned()]);
+                vec![stage(vec![Self::cut(at, CUT, &self.first_address_cuts(at, traffic))], answered)]
             }
             Part::BothLinks => {
                 vec![pulled(vec![Self::cut(at, CUT, &self.all_address_cuts(at))], &[Plug::Links], answered)]
@@ -235,9 +239,9 @@ impl ScenarioContext<'_> {
     fn cut(at: At, seconds: u64, cuts: &[(String, String)]) -> DrillCommand {
         let what: Vec<String> = cuts
             .iter()
-            .map(|(peer, what)| match what.strip_prefix("tcp:") {
-                Some(port) => format!("TCP port {port} to and from {peer}"),
-                None if what == "udp" => format!("UDP to and from {peer}"),
+            .map(|(peer, what)| match what.split_once(':') {
+                Some((protocol, port)) => format!("{} port {port} to and from {peer}", protocol.to_uppercase()),
+                None if what == "esp" => format!("ESP to and from {peer}"),
                 None => format!("everything to and from {peer}"),
             })
             .collect();
@@ -336,7 +340,7 @@ mod tests {
         }
         let cut = orders(Part::ClusterLink);
         assert!(LINK.find("systemd-run").unwrap() < LINK.find("\ndrop() {").unwrap());
-        assert_eq!(cut[0].cmd.argv[4..7], ["600", "10.0.0.2", "udp"].map(str::to_owned), "{:?}", cut[0].cmd.argv);
+        assert_eq!(cut[0].cmd.argv[4..7], ["600", "10.0.0.2", "udp:5405"].map(str::to_owned), "{:?}", cut[0].cmd.argv);
     }
 
     #[test]

@@ -102,14 +102,19 @@ fn a_name_that_nobody_knows_or_that_leads_nowhere_cuts_nothing() {
 
 #[test]
 fn only_the_ports_that_are_named_are_cut() {
-    let rig = Rig::new();
-    assert!(rig.cut(&["10.0.0.2", "tcp:7788"]).status.success());
-    let filters: Vec<String> = rig.done().into_iter().filter(|line| line.contains("filter")).collect();
-    assert_eq!(filters.len(), 4);
-    assert!(
-        filters.iter().all(|line| line.contains("port 7788 0xffff") && line.contains("10.0.0.2/32")),
-        "{filters:?}"
-    );
+    for (traffic, count, protocol, end) in [
+        ("tcp:7788", 4, 6, "port 7788 0xffff"),
+        ("udp:5405", 4, 17, "port 5405 0xffff"),
+        ("udp", 2, 17, "0xff"),
+        ("esp", 2, 50, "0xff"),
+    ] {
+        let rig = Rig::new();
+        assert!(rig.cut(&["10.0.0.2", traffic]).status.success());
+        let filters: Vec<String> = rig.done().into_iter().filter(|line| line.contains("filter")).collect();
+        let parts = [format!("10.0.0.2/32 match ip protocol {protocol} 0xff"), format!("{end} action")];
+        assert_eq!(filters.len(), count);
+        assert!(filters.iter().all(|line| parts.iter().all(|part| line.contains(part))), "{filters:?}");
+    }
 }
 
 #[test]
