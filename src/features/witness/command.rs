@@ -136,6 +136,11 @@ pub fn remove(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         let next = "choose another method in the answers first; or change the witness: hapair witness add USER@HOST";
         return Err(refused(None, what, next).into());
     }
+    if setup.answers.encryption.as_ref().is_some_and(|encryption| encryption.uses_witness()) {
+        let what = "the nodes unlock their disks through the Tang server on the witness".to_owned();
+        let next = "first set `encryption.tang` to another Tang server, or `encryption.unlock` to `tpm`, and run `hapair install`";
+        return Err(refused(None, what, next).into());
+    }
     let text = setup.text()?;
     let text = if setup.answers.witness.is_some() { edit::remove_key(text, "witness")? } else { text.to_owned() };
     let mut without = setup.edited(&text, None)?;
