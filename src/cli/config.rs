@@ -51,7 +51,7 @@ pub enum ConfigCommand {
     /// The comments of those revisions are removed too. Make sure that you no longer need any old secret, such as the
     /// password of an old repository.
     ForgetSecrets,
-    /// Replace the keys of Corosync, DRBD and the nodes' SSH, while the guests run
+    /// Replace the keys of Corosync, DRBD, the encrypted link and the nodes' SSH, while the guests run
     ///
     /// The nodes' host keys stay.
     RotateKeys,
