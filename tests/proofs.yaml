@@ -213,10 +213,11 @@ proofs:
   - name: link-encryption
     part_of: [release-set]
     claim: a pair of 0.3.0 gets an encrypted link under a writing guest; captures of writes and of a live migration show the guest's records
-      before and not afterwards, even while strongSwan is stopped
+      before and not afterwards, even while strongSwan is stopped; the drill's link tests and a change of address work on that link
     pair: saved
-    command: FROM=cf20755c WITNESS=levels tests/lab/run install link-encryption
-    inputs: [PER_VM, steps/06a*, templates/link, src/pair/link_encryption, src/command/rotate_keys, tests/lab/disks.sh]
+    command: FROM=cf20755c WITNESS=levels tests/lab/run install link-encryption one-new-address
+    inputs: [PER_VM, src/drill/link.sh, src/command/readdress, steps/06a*, templates/link, src/pair/link_encryption,
+      src/command/rotate_keys, tests/lab/disks.sh]
     minutes: 15
   - name: encryption
     part_of: [release-set]

@@ -293,10 +293,14 @@ fn replay(session: &Session<'_>, run: &Run<'_>, runner: &Runner<'_>) -> Result<O
     Ok(Some(if code == exit::DONE && !run.options.dry_run { Pass::Outdated } else { Pass::Ended(code) }))
 }
 
+/// Whether a change of the nodes' addresses has begun, and waits for the install to complete it.
+fn has_new_addresses(session: &Session<'_>) -> bool {
+    session.survey.records.iter().any(|record| record.unfinished.contains_key(ADDRESSES))
+}
+
 /// Returns the final steps that complete a pending address change or catch-up.
 fn last_steps(session: &Session<'_>, is_daily: bool) -> Vec<PlannedStep> {
-    let has_new_addresses = session.survey.records.iter().any(|record| record.unfinished.contains_key(ADDRESSES));
-    let addresses = (has_new_addresses && !is_daily).then(readdress::last_step);
+    let addresses = (has_new_addresses(session) && !is_daily).then(readdress::last_step);
     let caught_up = session.ahead.map(|ahead| plan::alone::release(ahead, &session.pair.at(ahead.peer()).name));
     addresses.into_iter().chain(caught_up).collect()
 }
@@ -346,7 +350,8 @@ fn check(
     anyhow::ensure!(!(part && session.survey.found.is_joining), refused(None, unfinished(), "run hapair install"));
     let platforms = setup.platforms(facts);
     // An existing pair needs no measurements, and a second install should take no longer than reading the state.
-    let evidence = if part || preflight::is_a_pair(answers, facts) {
+    // A change of addresses has tested the link itself, and the tunnel for the new addresses does not exist yet.
+    let evidence = if part || preflight::is_a_pair(answers, facts) || has_new_addresses(session) {
         let guests = preflight::guests::query(pair, answers, facts).map_err(unanswered(pair))?;
         preflight::evidence_from_facts(answers, facts, &platforms, guests)
     } else {

@@ -207,8 +207,9 @@ fn plan_link_test(
     from: At,
 ) -> LinkTestPlan {
     let (own, peer) = (&answers.nodes[from], &answers.nodes[from.peer()]);
-    // A node with an encrypted link exchanges no TCP with a new peer until the install has set up the tunnel there.
-    let is_tcp_blocked = facts[0].has_link_encryption != facts[1].has_link_encryption;
+    // A node with an encrypted link exchanges no TCP with a new peer until the install has set up the tunnel there,
+    // and an interrupted install may have written only the tunnel's files. The install tests the tunnel itself.
+    let is_tcp_blocked = facts.iter().any(|facts| facts.has_link_encryption);
     let free = |port: &Port| !(port.tcp && is_tcp_blocked || used.iter().any(|used| used.has(*port)));
     let all = ports(answers, messaging);
     let mut trial = LinkTestPlan { listen: Vec::new(), talk: Vec::new() };

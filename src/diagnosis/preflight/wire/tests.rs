@@ -56,6 +56,11 @@ fn free_ports_are_tried_on_both_links() {
     facts[0].presence.sshd = vec!["0.0.0.0:2222".to_owned()];
     let trial = super::plan_link_test(&answers, "corosync", &facts, &[UsedPorts::default(), busy], At::Second);
     assert_eq!(trial.talk, ["ssh:10.77.0.2:10.77.0.1:2222"]);
+    for node in 0..2 {
+        facts[node].has_link_encryption = true;
+        let trial = super::plan_link_test(&answers, "corosync", &facts, &Default::default(), At::Second);
+        assert!(!trial.listen.is_empty() && trial.listen.iter().all(|it| it.starts_with("udp:")), "{:?}", trial.listen);
+    }
 }
 
 #[test]
