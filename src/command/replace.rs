@@ -17,7 +17,7 @@ pub use self::system::NewSystem;
 use super::operation::sequence::{Sequence, remove_mark, set_mark};
 use super::operation::{Operation, Options, Runner, node_named};
 use super::{former_keys, install, print_message, prove, root_key, rotate_keys, vm};
-use crate::answers::{Answers, Layout, MAIN_POOL, edit};
+use crate::answers::{Answers, Create, Layout, MAIN_POOL, edit};
 use crate::diagnosis::status::ClusterStatus;
 use crate::exit;
 use crate::node::{At, Cmd, TransportError, host_key};
@@ -63,6 +63,17 @@ pub struct NewDisk {
 }
 
 impl NewDisk {
+    /// The device that the answers name for this disk's pool on a node.
+    fn path<'a>(&self, answers: &'a Answers, at: At) -> &'a str {
+        let pool = answers.pools.iter().find(|pool| pool.name == self.pool);
+        pool.map_or(&answers.nodes[at].device, |pool| &pool.devices[at])
+    }
+
+    fn size(&self, answers: &Answers, facts: &[Facts; 2], at: At) -> Option<u64> {
+        let create = if self.pool == MAIN_POOL { answers.storage.create } else { Create::No };
+        facts[at].size(self.path(answers, at), create)
+    }
+
     /// Returns the answers text with the new disk's device and consent.
     fn apply(&self, answers: &Answers, at: At, text: &str) -> Result<String> {
         if self.pool == MAIN_POOL {
@@ -175,11 +186,13 @@ fn stages(
         proves_both |= is_new;
     }
     let (facts, _) = next.read(&next.connect(false)?, Depth::Whole)?;
-    if device_size(&next, &facts, at).is_none() && new.disk.device.is_none() && std::io::stdin().is_terminal() {
-        next = next.edited(&set(next.text()?, at, "device", Some(&ask_for_device(&next, &facts[at], at)?))?, None)?;
+    let disk = &new.disk;
+    if disk.size(&next.answers, &facts, at).is_none() && disk.device.is_none() && std::io::stdin().is_terminal() {
+        let device = Some(ask_for_device(name, disk.path(&next.answers, at), &facts[at])?);
+        next = next.edited(&NewDisk { device, ..disk.clone() }.apply(&next.answers, at, next.text()?)?, None)?;
     }
-    check_size(&next, &facts, at)?;
-    check_sectors(&next, &facts, at)?;
+    check_size(&next.answers, disk, &facts, at)?;
+    check_sectors(&next.answers, disk, &facts, at)?;
     next.measure()?;
     let is_proving = prove::is_begun(setup, &status);
     let in_standby =
@@ -283,6 +296,9 @@ fn secrets_to_change(setup: &Setup, name: &str) -> Result<Vec<String>> {
     lines.extend(
         setup.answers.web.iter().map(|_| "  the passwords and second factors of the web page's users".to_owned()),
     );
+    lines.extend(
+        setup.answers.encryption.iter().map(|_| "  the disk key: hapair encryption recovery-key --new".to_owned()),
+    );
     lines.push("  its root's SSH key, wherever you have authorised that, such as on a backup server".to_owned());
     Ok(lines)
 }
@@ -346,13 +362,8 @@ fn accept_host_key(setup: &Setup, at: At, given: Option<&str>) -> Result<String>
     Ok(key.fingerprint.clone())
 }
 
-fn device_size(setup: &Setup, facts: &[Facts; 2], at: At) -> Option<u64> {
-    facts[at].size(&setup.answers.nodes[at].device, setup.answers.storage.create)
-}
-
-fn ask_for_device(setup: &Setup, facts: &Facts, at: At) -> Result<String> {
-    let node = &setup.answers.nodes[at];
-    print_message(&format!("{} has no {}. It has:", node.name, node.device));
+fn ask_for_device(node: &str, missing: &str, facts: &Facts) -> Result<String> {
+    print_message(&format!("{node} has no {missing}. It has:"));
     for disk in &facts.disks {
         print_message(&format!("  {} ({})", disk.path(), bytes(disk.bytes)));
         disk.parts.iter().for_each(|part| print_message(&format!("    {} ({})", part.path, bytes(part.bytes))));
@@ -366,29 +377,29 @@ fn read_line() -> Result<String> {
     Ok(line.trim().to_owned())
 }
 
-fn check_size(setup: &Setup, facts: &[Facts; 2], at: At) -> Result<(), Failure> {
-    let (node, peer) = (&setup.answers.nodes[at], &setup.answers.nodes[at.peer()].name);
-    let what = match [at, at.peer()].map(|at| device_size(setup, facts, at)) {
-        [None, _] => format!("there is no {}", node.device),
+fn check_size(answers: &Answers, disk: &NewDisk, facts: &[Facts; 2], at: At) -> Result<(), Failure> {
+    let ([node, peer], device) = ([at, at.peer()].map(|at| answers.names()[at]), disk.path(answers, at));
+    let what = match [at, at.peer()].map(|at| disk.size(answers, facts, at)) {
+        [None, _] => format!("there is no {device}"),
         // Disks of the same nominal size differ slightly. The install checks whether the data fits.
         [Some(new), Some(old)] if new < old - old / 100 => {
-            format!("{} has {}, but the device of {peer} has {}", node.device, bytes(new), bytes(old))
+            format!("{device} has {}, but the device of {peer} has {}", bytes(new), bytes(old))
         }
         _ => return Ok(()),
     };
-    Err(refused(Some(&node.name), what, "create a partition that is large enough, and name it with --device"))
+    Err(refused(Some(node), what, "create a partition that is large enough, and name it with --device"))
 }
 
 /// Refuses differing sector sizes. On a running pair, the preflight would only warn about them.
-fn check_sectors(setup: &Setup, facts: &[Facts; 2], at: At) -> Result<(), Failure> {
-    match [at, at.peer()].map(|at| facts[at].sector_size(&setup.answers.nodes[at].device)) {
+fn check_sectors(answers: &Answers, disk: &NewDisk, facts: &[Facts; 2], at: At) -> Result<(), Failure> {
+    match [at, at.peer()].map(|at| facts[at].sector_size(disk.path(answers, at))) {
         [Some(new), Some(old)] if new != old => {
             let what = format!(
                 "the new disk has sectors of {new} bytes, and its peer of {old}: DRBD would keep detaching one"
             );
             let next =
                 format!("use a disk with sectors of {old} bytes; many can be reformatted (`nvme format`, `sg_format`)");
-            Err(refused(Some(setup.answers.names()[at]), what, &next))
+            Err(refused(Some(answers.names()[at]), what, &next))
         }
         _ => Ok(()),
     }
