@@ -239,11 +239,11 @@ impl Lvm {
         ))
     }
 
-    /// Names of a VM's snapshots.
+    /// Names of a VM's snapshots, including those that have lost a volume together with its pool.
     pub fn snapshots(&self, vm: &str) -> impl Iterator<Item = &str> {
-        let labels = self.volumes.iter().filter_map(move |volume| volume.name.strip_prefix(vm)?.strip_prefix('+'));
-        // A label has no `_`: `vm-web+volume_1` is the second disk of web, and no snapshot of a VM called vm-web.
-        labels.filter(|label| !label.contains('_'))
+        let mut seen = std::collections::BTreeSet::new();
+        let all = self.volumes.iter().filter_map(|volume| snapshots::of_volume(&volume.name));
+        all.filter_map(move |(owner, label)| (owner == vm && seen.insert(label)).then_some(label))
     }
 
     /// Whether a device may hold a pool of this cluster, as far as LVM can tell.
@@ -340,9 +340,10 @@ mod tests {
         assert!(!lvm(&POOL_THERE.replace("aotz", "aot-")).pool(MAIN_POOL).is_some_and(Volume::zeroes));
         assert_eq!(["0.00", "3.93", "100.00", ""].map(whole_percent), [0, 4, 100, 0]);
         let more = lvm(&format!(
-            "{POOL_THERE}volume=db+old|1|Vri---tz-k|||\nvolume=db-2+new|1|Vri---tz-k|||\nvolume=db+volume_1|1|||\n"
+            "{POOL_THERE}volume=db+old|1|Vri---tz-k|||\nvolume=db-2+new|1|Vri---tz-k|||\nvolume=db+volume_1|1|||\n\
+             volume=db+old+volume_1|1|||\nvolume=db+half+volume_1|1|||\n"
         ));
-        assert_eq!(more.snapshots("db").collect::<Vec<_>>(), ["old"]);
+        assert_eq!(more.snapshots("db").collect::<Vec<_>>(), ["old", "half"]);
     }
 
     #[test]

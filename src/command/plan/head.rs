@@ -52,6 +52,10 @@ pub(super) fn text(setup: &Setup, view: &View<'_>) -> String {
         let named = setup.answers.nodes.iter().filter_map(|node| Some((node, node.erase.as_ref()?)));
         erased
             .extend(named.map(|(node, disk)| format!("everything on {} of {} (disk {disk})", node.device, node.name)));
+        for (pool, at) in setup.answers.pools.iter().flat_map(|pool| At::BOTH.map(|at| (pool, at))) {
+            let (device, node) = (&pool.devices[at], &names[at]);
+            erased.extend(pool.erase[at].iter().map(|disk| format!("everything on {device} of {node} (disk {disk})")));
+        }
         for node in &setup.answers.nodes {
             erased.extend(
                 node.erase_system_disks.iter().map(|disk| format!("everything on the disk {disk} of {}", node.name)),

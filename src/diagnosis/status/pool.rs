@@ -24,8 +24,11 @@ pub(super) fn problem(name: &str, pool: &str, room: PoolUsage) -> Option<Problem
             problem = problem.remedy(name, more_metadata, "none: the volume group has a reserve for this");
         }
         // Activation runs thin_check, which clears the kernel's needs_check flag (lvmthin(7)).
-        let check = format!("drbdadm detach all; vgchange -a n {group} && vgchange -a y {group} && drbdadm attach all");
-        let risk = "the VMs use the peer's disks meanwhile, so all of those must be UpToDate. If the pool does not come up \
+        let check = format!(
+            "vms=$(grep -lF /dev/{group}/ /etc/drbd.d/vm-*.res | xargs basename -s .res); drbdadm detach $vms; \
+             vgchange -a n {group} && vgchange -a y {group} && drbdadm attach $vms"
+        );
+        let risk = "the VMs of this pool use the peer's disks meanwhile, so all of those must be UpToDate. If the pool does not come up \
                     again, it needs `lvconvert --repair`";
         return Some(problem.remedy(name, check, risk));
     }

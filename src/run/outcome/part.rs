@@ -31,7 +31,7 @@ pub enum Part {
     DiskError,
     /// Cut either node's power in each phase of a live migration
     MovePower,
-    /// Fill the pools of the VMs' disks
+    /// Fill the main pool
     PoolFull,
 }
 
@@ -80,7 +80,7 @@ impl Part {
             Part::Kill => "Kill the service, the VMs, pacemakerd and corosync",
             Part::DiskError => "Detach the disk under DRBD",
             Part::MovePower => "Cut either node's power in each phase of a live migration",
-            Part::PoolFull => "Fill the pools of the VMs' disks on both nodes",
+            Part::PoolFull => "Fill the main pool on both nodes",
         }
     }
 
