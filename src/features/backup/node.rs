@@ -33,7 +33,7 @@ mod vm;
 use std::io::Write as _;
 
 use anyhow::{Result, ensure};
-use clap::{Parser, ValueEnum};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, ValueEnum};
 
 use self::host::Host;
 use self::job::Job;
@@ -155,7 +155,8 @@ enum NodeCommand {
 /// Runs the command line that follows [`COMMAND`] or the import subcommand, and returns the exit code.
 pub fn main() -> u8 {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
-    match run(NodeCommand::parse_from(std::env::args_os().skip(1))) {
+    let is_import = std::env::args_os().nth(1).is_some_and(|word| word != COMMAND);
+    match run(parse(is_import), is_import) {
         Ok(true) => exit::DONE,
         Ok(false) => exit::STEP_FAILED,
         Err(error) => {
@@ -165,9 +166,21 @@ pub fn main() -> u8 {
     }
 }
 
+/// Parses the command line. The help for imports shows only `login`, which is their one subcommand for users.
+fn parse(is_import: bool) -> NodeCommand {
+    let mut command = NodeCommand::command();
+    if is_import {
+        command = command.bin_name("hapair import-node").about("Import tasks on this node").mut_subcommands(|it| {
+            let is_hidden = it.get_name() != "login";
+            it.hide(is_hidden)
+        });
+    }
+    let matches = command.get_matches_from(std::env::args_os().skip(1));
+    NodeCommand::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+}
+
 /// Runs a subcommand. Returns the result of a yes/no subcommand, and true for all others.
-fn run(verb: NodeCommand) -> Result<bool> {
-    let is_import = std::env::args_os().nth(1).is_some_and(|word| word != COMMAND);
+fn run(verb: NodeCommand, is_import: bool) -> Result<bool> {
     let host = &if is_import { Host::for_imports() } else { Host::load()? };
     let print = |text: &str| if text.is_empty() { Ok(()) } else { writeln!(std::io::stdout(), "{text}") };
     match verb {

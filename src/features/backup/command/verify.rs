@@ -8,6 +8,7 @@ use super::{configured, describe, jobs, results, running};
 use crate::answers::{Answers, Layout};
 use crate::command::operation::{Operation, Options, Runner};
 use crate::diagnosis::status::ClusterStatus;
+use crate::exit;
 use crate::features::backup::protocol::{TPM_FILE, tpm_file};
 use crate::features::backup::variables as backup;
 use crate::node::At;
@@ -25,8 +26,8 @@ const OVERHEAD_MIB: u64 = 256;
 /// Boots the backup, and returns the exit code: 1 if the guest has not come up within `timeout` seconds.
 ///
 /// # Errors
-/// Exit code 2 if the backup does not exist, 4 if no node has room for the guest, 5 if no node responds, 7 if the lock
-/// is held.
+/// Exit code 2 if the backup does not exist, 4 if no node has room for the guest, 5 if the idle node is down, 7 if the
+/// lock is held.
 pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) -> Result<u8> {
     configured(setup)?;
     let (answers, vm) = (&setup.answers, choice.vm.as_str());
@@ -113,7 +114,8 @@ fn idle_node(answers: &Answers, status: &ClusterStatus, vm: &str, memory_mib: u6
             Err(refused(Some(answers.names()[at]), what, "move a VM away from it: hapair vm move"))
         }
         None => {
-            Err(refused(None, format!("the node where {vm} does not run is down"), "`hapair status` says what to do"))
+            let what = format!("the node where {vm} does not run is down");
+            Err(Failure::new(exit::UNREACHABLE, None, what, "`hapair status` says what to do"))
         }
     }
 }

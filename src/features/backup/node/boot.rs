@@ -129,8 +129,8 @@ pub(super) fn scheduled(host: &Host, vm: &str) -> Result<()> {
     let began = host::now();
     let output =
         child::output(&["backup", "verify", vm, "--timeout", "900", "--format", "json"].map(str::to_owned), "")?;
-    // If another command holds the lock, the test can wait until the next night.
-    if output.ok() || output.code == i32::from(exit::LOCKED) {
+    // If another command holds the lock or the idle node is down, the test can wait until the next night.
+    if output.ok() || [exit::LOCKED, exit::UNREACHABLE].map(i32::from).contains(&output.code) {
         return Ok(());
     }
     // A guest without an agent or a serial console can never respond. `status` shows that, but it is not a failure to
