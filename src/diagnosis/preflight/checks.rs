@@ -200,7 +200,7 @@ pub static CHECKS: &[Check] = &[
     check(
         "address",
         Error,
-        "Whether the addresses in the answers file match the addresses of the nodes' network interfaces.",
+        "Whether the addresses in the answers file match the addresses of the nodes' network interfaces, and no other interface is in their networks.",
         "DRBD and the cluster bind to these addresses.",
     ),
     check(

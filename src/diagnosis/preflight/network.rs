@@ -1,10 +1,12 @@
 //! The links between the nodes, and whether traffic passes over them.
 
 use std::collections::HashSet;
+use std::net::Ipv4Addr;
 
 use super::{Evidence, Finding, wire};
 use crate::answers::LinkEncryption;
 use crate::node::At;
+use crate::pair::facts::link::{Address, Link};
 
 /// Round trips longer than this are reported, in microseconds.
 const MAX_LATENCY_MICROS: u64 = 5000;
@@ -42,6 +44,18 @@ pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 );
                 let next = "give both ends of the link addresses in the same network";
                 found.push(Finding::error("address", Some(name), what, next));
+            }
+            // The live system's addresses are not those of the installed system.
+            if let (Some(own), Some(peer), false) = (own, peer, facts.is_live)
+                && let Some((rival, theirs)) = rival_address(&facts.links, link, *own, peer, key == "address")
+            {
+                let what = format!(
+                    "{address} (`{key}`) shares its network with {theirs} on {rival}, so traffic to {} may use the wrong one",
+                    other.name
+                );
+                let next =
+                    format!("give `{key}` a network of its own on both nodes, or remove one of the two addresses");
+                found.push(Finding::error("address", Some(name), what, &next));
             }
             if link.dhcp && link.addresses.len() == 1 && !e.answers.is_rehearsal() {
                 let what = format!(
@@ -91,6 +105,22 @@ pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
             "add `second_address` to both nodes in the answers file; the link to the users' network is good enough";
         found.push(Finding::warning("second-link", None, what, next));
     }
+}
+
+/// Finds another interface and address through which the node may reach `peer` instead of through `own` on `link`. The packet filter
+/// drops such traffic. A live migration takes the first address of its interface, so for migrations an earlier address there counts too.
+fn rival_address<'a>(
+    links: &'a [Link],
+    link: &Link,
+    own: Address,
+    peer: Ipv4Addr,
+    has_migrations: bool,
+) -> Option<(&'a str, Ipv4Addr)> {
+    links.iter().filter(|it| it.state != "down" && (has_migrations || it.name != link.name)).find_map(|it| {
+        let mut earlier = it.addresses.iter().take_while(|other| other.address != own.address);
+        let rival = earlier.find(|other| other.prefix >= own.prefix && other.is_same_network(peer))?;
+        Some((it.name.as_str(), rival.address))
+    })
 }
 
 fn listed(words: &[String]) -> String {

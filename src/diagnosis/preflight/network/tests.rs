@@ -3,6 +3,7 @@ use std::net::Ipv4Addr;
 use crate::diagnosis::preflight::samples::Sample;
 use crate::diagnosis::preflight::wire::{Port, UsedPorts, ports};
 use crate::pair::facts::firewall::Firewall;
+use crate::pair::facts::link::Address;
 
 fn peer() -> Ipv4Addr {
     Ipv4Addr::new(10, 77, 0, 2)
@@ -31,6 +32,23 @@ fn addresses_must_exist_on_an_interface_with_a_link() {
             ("address", "no interface has the address 10.78.0.2 (`second_address`); the node has 10.77.0.2, 192.0.2.2"),
         ]
     );
+}
+
+#[test]
+fn no_other_address_may_lead_to_the_peer() {
+    // The interface with the additional address, its position there, the address, and whether the address is refused.
+    for (link, position, address, prefix, is_refused) in [
+        (2, 0, [10, 77, 0, 9], 24, true),
+        (2, 1, [10, 78, 0, 9], 24, true),
+        (0, 0, [10, 77, 0, 9], 24, true),
+        (0, 1, [10, 77, 0, 9], 24, false),
+        (2, 0, [10, 77, 0, 9], 32, false),
+        (2, 0, [10, 77, 0, 9], 16, false),
+    ] {
+        let mut sample = Sample::default();
+        sample.facts[0].links[link].addresses.insert(position, Address { address: address.into(), prefix });
+        assert_eq!(sample.names().contains(&"address"), is_refused, "{link} {position} {address:?}/{prefix}");
+    }
 }
 
 #[test]
