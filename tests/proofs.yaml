@@ -216,7 +216,7 @@ proofs:
       before and not afterwards, even while strongSwan is stopped; the drill's link tests and a change of address work on that link
     pair: saved
     command: FROM=cf20755c WITNESS=levels tests/lab/run install link-encryption one-new-address
-    inputs: [PER_VM, src/drill/link.sh, src/command/readdress, steps/06a*, templates/link, src/pair/link_encryption,
+    inputs: [PER_VM, src/drill/link.sh, src/command/readdress, steps/operations/tunnel_off.sh, steps/06a*, templates/link, src/pair/link_encryption,
       src/command/rotate_keys, tests/lab/disks.sh]
     minutes: 15
   - name: encryption

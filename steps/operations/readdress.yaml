@@ -22,6 +22,8 @@ actions:
     script: { title: stop the mirrors, files: [cluster_stop.sh], args: [hapair-drbd], timeout: 900 }
   - if: stops
     script: { title: switch hapair's packet filter off until it has the new addresses, files: [firewall_off.sh] }
+  - if: stops
+    script: { title: remove any tunnel between the old addresses, files: [tunnel_off.sh] }
   - script: { title: write the new addresses, files: [network_files.sh, address.sh, address_save.sh], more_args: changes, wait: 240, cuts_network: true }
   - script: { title: take the old addresses away, files: [network_files.sh, address.sh, address_drop.sh], more_args: changes, wait: 240, cuts_network: true }
 summary: The nodes have their new addresses; the install goes on.
