@@ -20,7 +20,7 @@ const VMS: [&str; 4] = [
 ];
 /// Operation scripts whose write commands never run on this pair: one is for Xen, and the others check conditions that
 /// are already met here.
-const NOT_NEEDED: [&str; 4] = ["allow_migrate.sh", "kernel.sh", "may_go_down.sh", "pin_names.sh"];
+const NOT_NEEDED: [&str; 5] = ["allow_migrate.sh", "kernel.sh", "may_go_down.sh", "pin_names.sh", "tunnel_off.sh"];
 /// A node runs these scripts locally in the cases `ups-*`. [`SENT_COMMANDS`] records only what goes over SSH.
 const RUN_LOCALLY: [&str; 2] = ["ups_hold.sh", "ups_leave.sh"];
 const CASE: &str = "case::the_log_is_as_expected";

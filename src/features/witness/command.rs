@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result};
 
 use crate::answers::fencing::levels;
 use crate::answers::load::Secrets;
-use crate::answers::{Fix, Witness, edit};
+use crate::answers::{Encryption, Fix, Witness, edit};
 use crate::command::node;
 use crate::command::node::NodeOperation;
 use crate::command::operation::sequence::{Sequence, Turns};
@@ -136,7 +136,7 @@ pub fn remove(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         let next = "choose another method in the answers first; or change the witness: hapair witness add USER@HOST";
         return Err(refused(None, what, next).into());
     }
-    if setup.answers.encryption.as_ref().is_some_and(|encryption| encryption.uses_witness()) {
+    if setup.answers.encryption.as_ref().is_some_and(Encryption::uses_witness) {
         let what = "the nodes unlock their disks through the Tang server on the witness".to_owned();
         let next = "first set `encryption.tang` to another Tang server, or `encryption.unlock` to `tpm`, and run `hapair install`";
         return Err(refused(None, what, next).into());
