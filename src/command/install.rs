@@ -1,9 +1,12 @@
 //! `hapair install`: installs everything, or continues where a run stopped.
 
+pub(super) mod checks;
 mod summary;
 
 use anyhow::Result;
 
+pub(crate) use self::checks::check_for_vm;
+use self::checks::{check, has_new_addresses};
 use self::summary::summary;
 use crate::answers::Vm;
 use crate::command::answers_file::with_disk;
@@ -13,14 +16,13 @@ use crate::diagnosis::preflight;
 use crate::exit;
 use crate::node::At;
 use crate::pair::guest::imported;
-use crate::pair::unfinished::ADDRESSES;
 use crate::plan::action::Action;
 use crate::plan::action::own_program::OwnProgram;
 use crate::plan::variables::language;
 use crate::plan::{self, Plan, PlannedStep};
 use crate::run::continuation;
 use crate::run::event::Event;
-use crate::run::failure::{Failure, refused, unanswered};
+use crate::run::failure::{Failure, refused};
 use crate::run::journal;
 use crate::run::measure;
 use crate::run::record;
@@ -293,11 +295,6 @@ fn replay(session: &Session<'_>, run: &Run<'_>, runner: &Runner<'_>) -> Result<O
     Ok(Some(if code == exit::DONE && !run.options.dry_run { Pass::Outdated } else { Pass::Ended(code) }))
 }
 
-/// Whether a change of the nodes' addresses has begun, and waits for the install to complete it.
-fn has_new_addresses(session: &Session<'_>) -> bool {
-    session.survey.records.iter().any(|record| record.unfinished.contains_key(ADDRESSES))
-}
-
 /// Returns the final steps that complete a pending address change or catch-up.
 fn last_steps(session: &Session<'_>, is_daily: bool) -> Vec<PlannedStep> {
     let addresses = (has_new_addresses(session) && !is_daily).then(readdress::last_step);
@@ -333,49 +330,6 @@ fn save_node_records(session: &Session<'_>) -> Result<()> {
     install
         .merge_records(&At::both(|at| session.pair.at(at).exec(&read).as_ref().map(record::parse).unwrap_or_default()));
     install.save(&setup.state)
-}
-
-/// Runs the preflight. Warnings and ignored findings are reported, and so end up in the journal. Errors refuse the run.
-/// `part` is true if only a part of the install runs.
-fn check(
-    session: &Session<'_>,
-    part: bool,
-    packages: &[String],
-    vm: Option<&str>,
-    warn: &dyn Fn(String) -> Result<()>,
-) -> Result<()> {
-    let Session { setup, pair, .. } = session;
-    let (answers, facts) = (&setup.answers, &session.survey.facts);
-    let unfinished = || format!("{} has not finished joining", answers.names()[1]);
-    anyhow::ensure!(!(part && session.survey.found.is_joining), refused(None, unfinished(), "run hapair install"));
-    let platforms = setup.platforms(facts);
-    // An existing pair needs no measurements, and a second install should take no longer than reading the state.
-    // A change of addresses has tested the link itself, and the tunnel for the new addresses does not exist yet.
-    let evidence = if part || preflight::is_a_pair(answers, facts) || has_new_addresses(session) {
-        let guests = preflight::guests::query(pair, answers, facts).map_err(unanswered(pair))?;
-        preflight::evidence_from_facts(answers, facts, &platforms, guests)
-    } else {
-        warn("preflight: comparing the nodes and testing the link between them".to_owned())?;
-        preflight::gather(pair, answers, facts, &platforms, packages).map_err(unanswered(pair))?
-    };
-    let mut findings =
-        if vm.is_some() { preflight::findings_about_vms(&evidence) } else { preflight::findings(&evidence) };
-    if let Some(lost) = session.lost() {
-        preflight::remove_absent_node_findings(&mut findings, answers.names()[lost]);
-    }
-    for finding in preflight::remove_ignored(&mut findings, &setup.ignore) {
-        warn(format!("ignored by --ignore {}: {}", finding.name, finding.sentence()))?;
-    }
-    let is_shown = |finding: &&preflight::Finding| !finding.error && vm.is_none_or(|vm| finding.concerns_vm(vm));
-    for finding in preflight::merge_duplicate_warnings(&findings).iter().filter(is_shown) {
-        warn(format!("{}: {}; {}", finding.name, finding.sentence(), finding.next))?;
-    }
-    Ok(preflight::fail_on_errors(&findings)?)
-}
-
-/// The preflight for a run that works on one VM. The only warnings are those about that VM or about the capacity that it uses.
-pub(crate) fn check_for_vm(session: &Session<'_>, vm: &str, warn: &dyn Fn(String) -> Result<()>) -> Result<()> {
-    check(session, true, &[], Some(vm), warn)
 }
 
 fn notes(setup: &Setup, survey: &Survey, lines: &[journal::Line]) -> Vec<String> {

@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::Result;
 use serde_json::json;
 
+use super::install::checks;
 use super::operation::sequence::{Sequence, on_both, remove_mark, set_mark};
 use super::operation::{Consent, Edit, Operation, Options, Runner};
 use super::{power, print_message};
@@ -16,12 +17,14 @@ use crate::diagnosis::status::ClusterStatus;
 use crate::exit;
 use crate::node::{At, Cmd};
 use crate::pair::drbd::mirror::Mirror;
+use crate::pair::facts::Depth;
+use crate::pair::facts::link::Link;
 use crate::pair::unfinished::ADDRESSES;
 use crate::plan::PlannedStep;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::step::Step;
 use crate::run::failure::{Failure, refused};
-use crate::run::session::RequiredNodes;
+use crate::run::session::{RequiredNodes, Session};
 use crate::run::setup::Setup;
 
 const BOTH: RequiredNodes = RequiredNodes::Both("addresses are changed only while both nodes are up");
@@ -68,6 +71,18 @@ impl Change {
             prefix.unwrap_or_default(),
             gateway.unwrap_or_default()
         )
+    }
+
+    /// Edits a node's interfaces so that they are as the change will leave them.
+    fn predict(self, answers: &Answers, links: &mut [Link]) {
+        let prefix = answers.nodes[self.at].interfaces.iter().find(|it| it.address == self.new).map(|it| it.prefix);
+        let moves_to_other_interface = links.iter().any(|link| link.has(self.new) && !link.has(self.old));
+        let Some(link) = links.iter_mut().find(|link| link.has(self.old) && !moves_to_other_interface) else { return };
+        // An interrupted trial leaves the new address beside the old one.
+        link.addresses.retain(|own| own.address != self.new);
+        for own in link.addresses.iter_mut().filter(|own| own.address == self.old) {
+            (own.address, own.prefix) = (self.new, prefix.unwrap_or(own.prefix));
+        }
     }
 
     /// Refuses an edit of the answers that is incomplete, or that can't be applied to this pair.
@@ -149,6 +164,9 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
     if let Some(what) = power::obstacle(&status).or(unhealthy).filter(|_| has_guests) {
         return Err(refused(None, what, "`hapair status` says what to do; then change the addresses").into());
     }
+    if has_guests {
+        check_in_advance(setup, &changes)?;
+    }
     let cluster = status.cluster_to_stop().filter(|_| stops);
     let members = cluster.iter().flat_map(|(_, view)| &view.nodes).filter(|node| node.online);
     let variables = json!({
@@ -192,6 +210,17 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
             .map_or_else(|| stage("readdress", Some(Edit::After(setup))), Ok)
     })?;
     Ok((code != exit::DONE || options.dry_run).then_some(code))
+}
+
+/// Runs the install's preflight as if the addresses had already changed. The install starts the VMs again, so a refusal
+/// after the change would leave them off.
+fn check_in_advance(setup: &Setup, changes: &[Change]) -> Result<()> {
+    let mut session = Session::for_query(setup, setup.connect(false)?, Depth::Whole)?;
+    for change in changes {
+        change.predict(&setup.answers, &mut session.survey.facts[change.at].links);
+    }
+    // The install reports the warnings.
+    checks::check(&session, true, &[], None, &|_| Ok(()))
 }
 
 /// Returns the last step of an install that has changed the addresses.
