@@ -8,6 +8,10 @@ use serde_json::Value;
 use crate::job;
 use crate::summary::{Counts, Phase, Summary};
 
+/// This program keeps every core busy, so it runs after the others. Beside it, the tests with a browser would take longer, and their
+/// simulated pairs would use more processor time, because those pairs keep working while a test waits.
+const RUNS_LAST: &str = "test soak";
+
 /// Runs the test programs, and the shell `commands` in parallel with them. Only the output of failures is shown.
 pub(crate) fn run(root: &Path, commands: &[String], summary: &mut Summary) -> Result<()> {
     let mut jobs = programs()?;
@@ -21,10 +25,13 @@ pub(crate) fn run(root: &Path, commands: &[String], summary: &mut Summary) -> Re
         println!("{}{phase}", if ended.success { "" } else { failures });
         Ok(phase)
     };
+    let (last, first): (Vec<_>, Vec<_>) = jobs.into_iter().partition(|(name, _)| name == RUNS_LAST);
     std::thread::scope(|scope| {
-        let threads: Vec<_> = jobs.into_iter().map(|job| scope.spawn(move || run(job))).collect();
-        for thread in threads {
-            summary.phases.push(thread.join().expect("a job does not panic")?);
+        for jobs in [first, last] {
+            let threads: Vec<_> = jobs.into_iter().map(|job| scope.spawn(move || run(job))).collect();
+            for thread in threads {
+                summary.phases.push(thread.join().expect("a job does not panic")?);
+            }
         }
         Ok(())
     })

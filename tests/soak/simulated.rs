@@ -98,7 +98,7 @@ fn given(name: &str) -> Option<String> {
     variable(name).ok().filter(|value| !value.is_empty())
 }
 
-/// Runs the jobs in parallel, one per processor.
+/// Runs the jobs in parallel: one per processor, and one more for the moments in which a job waits.
 fn run_all(jobs: &[Job]) -> Result<()> {
     let queue = Mutex::new(jobs.iter());
     let work = || {
@@ -107,7 +107,7 @@ fn run_all(jobs: &[Job]) -> Result<()> {
             .sum::<Result<usize>>()
     };
     let failed: usize = std::thread::scope(|scope| {
-        let workers: Vec<_> = (0..std::thread::available_parallelism()?.get()).map(|_| scope.spawn(work)).collect();
+        let workers: Vec<_> = (0..=std::thread::available_parallelism()?.get()).map(|_| scope.spawn(work)).collect();
         workers.into_iter().map(|worker| worker.join().unwrap()).sum::<Result<_>>()
     })?;
     ensure!(failed == 0 && !jobs.is_empty(), "{failed} of {} have failed", jobs.len());
