@@ -23,10 +23,14 @@ fn median(work: impl Fn()) -> Duration {
     times[rounds / 2]
 }
 
-/// Gives the pair 1,000 backups and 10,000 events. The backups exist only in restic's list, which a script prints.
-fn add_history(cluster: &Cluster) {
+fn set_up_backups(cluster: &Cluster) {
     let settings = "backup.repository=/simulator/backups backup.schedule=never --stdin";
     cluster.on(1, &format!("echo backup.password=geheim-drei | hapair config set {settings} 2>&1"));
+}
+
+/// Gives the pair 1,000 backups and 10,000 events. The backups exist only in restic's list, which a script prints.
+fn add_history(cluster: &Cluster) {
+    set_up_backups(cluster);
     let now = jiff::Timestamp::now();
     let backup = |number: i64| {
         let tags = format!(
@@ -78,6 +82,43 @@ fn pages() {
     }
 }
 
+/// Each daily operation with its command line and the values of its form. The whole list leaves the pair as it was.
+fn daily_commands() -> Vec<(&'static str, &'static str, Value)> {
+    let shop = |mut values: Value| {
+        values["name"] = json!("shop");
+        values
+    };
+    let remove = |vm: &str| json!({"name": vm, "delete-disk": true, "confirm": vm});
+    vec![
+        (
+            "vm-add",
+            "vm add shop --image blank --bridge none --disk 1G --prefer node1",
+            shop(json!({"image": "blank", "bridge": "none", "disk": "1G", "prefer": "node1"})),
+        ),
+        ("vm-move", "vm move shop node2", shop(json!({"node": "node2"}))),
+        ("vm-change", "vm change shop --memory 1G", shop(json!({"memory": "1G"}))),
+        ("vm-restart", "vm restart shop", shop(json!({}))),
+        ("vm-grow", "vm grow shop 2G", shop(json!({"size": "2G"}))),
+        ("vm-disk-add", "vm disk add shop 1G", shop(json!({"size": "1G"}))),
+        ("vm-disk-remove", "vm disk remove shop 2 --confirm shop", shop(json!({"number": 2, "confirm": "shop"}))),
+        ("vm-nic-add", "vm nic add shop br0", shop(json!({"bridge": "br0"}))),
+        ("vm-nic-remove", "vm nic remove shop 1", shop(json!({"card": "1"}))),
+        ("vm-snapshot", "vm snapshot shop first", shop(json!({"label": "first"}))),
+        ("backup-vm", "backup run shop", shop(json!({}))),
+        ("vm-clone", "vm clone shop copy", shop(json!({"new": "copy"}))),
+        ("vm-remove", "vm remove copy --delete-disk --confirm copy", remove("copy")),
+        ("vm-stop", "vm stop shop", shop(json!({}))),
+        ("vm-rollback", "vm rollback shop first --confirm shop", shop(json!({"label": "first", "confirm": "shop"}))),
+        ("vm-snapshot-remove", "vm snapshot shop first --remove", shop(json!({"label": "first"}))),
+        ("vm-start", "vm start shop", shop(json!({}))),
+        ("backup-restore", "backup restore shop --as copy", shop(json!({"as": "copy"}))),
+        ("vm-remove", "vm remove copy --delete-disk --confirm copy", remove("copy")),
+        ("vm-remove", "vm remove shop --delete-disk --confirm shop", remove("shop")),
+        ("node-drain", "node drain node2", json!({"name": "node2"})),
+        ("node-resume", "node resume node2", json!({"name": "node2"})),
+    ]
+}
+
 /// Compares the daily commands on a node's command line with the same operations through the page and the API, and measures how soon
 /// a change reaches an open page.
 #[test]
@@ -98,28 +139,35 @@ fn daily_work() {
             };
             assert_eq!(job["exit_code"], 0, "{job}");
         };
+        let by_page = |id: &str, values: &Value| {
+            let field = |(name, value): (&String, &Value)| match value {
+                Value::String(text) => format!("{name}={text}"),
+                Value::Bool(_) => format!("{name}=on"),
+                number => format!("{name}={number}"),
+            };
+            let form: Vec<String> = values.as_object().unwrap().iter().map(field).collect();
+            let (status, text) = ask(&format!("POST /run/{id}"), &form.join("&"));
+            assert_eq!(status, 202, "{id}: {text}");
+            await_job(text.rsplit('/').next().unwrap());
+        };
+        let by_api = |id: &str, values: &Value| {
+            await_job(&body(ask(&format!("POST /api/run/{id}"), &values.to_string()))["id"].to_string());
+        };
+        set_up_backups(&cluster);
+        let work = daily_commands();
+        let shell: Vec<_> =
+            work.iter().map(|(_, line, _)| timed(|| drop(cluster.on(1, &format!("hapair {line} 2>&1"))))).collect();
+        let page: Vec<_> = work.iter().map(|(id, _, values)| timed(|| by_page(id, values))).collect();
+        let api: Vec<_> = work.iter().map(|(id, _, values)| timed(|| by_api(id, values))).collect();
         println!("{count} VMs: the command line, the page without its preview, the API");
-        for (id, command, field, values) in [
-            ("vm-move", "vm move web", "node", ["node2", "node1", "node2"]),
-            ("vm-snapshot", "vm snapshot web", "label", ["a", "b", "c"]),
-            ("vm-change", "vm change web --memory", "memory", ["1G", "3G", "2G"]),
-            ("vm-grow", "vm grow web", "size", ["21G", "22G", "23G"]),
-        ] {
-            let shell = timed(|| drop(cluster.on(1, &format!("hapair {command} {} 2>&1", values[0]))));
-            let form = format!("name=web&{field}={}", values[1]);
-            let page = timed(|| await_job(ask(&format!("POST /run/{id}"), &form).1.rsplit('/').next().unwrap()));
-            let json = json!({"name": "web", field: values[2]}).to_string();
-            let api = timed(|| await_job(&body(ask(&format!("POST /api/run/{id}"), &json))["id"].to_string()));
-            println!(
-                "{id:12} {shell:9.1?}  {:.2} x  {:.2} x",
-                page.div_duration_f64(shell),
-                api.div_duration_f64(shell)
-            );
+        for (index, (id, ..)) in work.iter().enumerate() {
+            let [page, api] = [page[index], api[index]].map(|time| time.div_duration_f64(shell[index]));
+            println!("{id:20} {:9.1?}  {page:.2} x  {api:.2} x", shell[index]);
         }
         let shell = median(|| drop(cluster.on(1, "hapair vm list")));
         let [page, api] =
             ["GET /", "GET /api/vms"].map(|request| median(|| drop(ask(request, ""))).div_duration_f64(shell));
-        println!("{:12} {shell:9.1?}  {page:.2} x  {api:.2} x", "list");
+        println!("{:20} {shell:9.1?}  {page:.2} x  {api:.2} x", "list");
         for (site, label) in sites.iter().zip(["seen-here", "seen-on-the-peer"]) {
             let shows = |text: &str| site.ask("GET /vm/db", &[token], "").1.contains(text);
             until("the snapshots are listed", || shows("None on the nodes") || shows("Roll back"));
