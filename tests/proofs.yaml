@@ -7,6 +7,7 @@
 #   inputs    what has to be proved again when it changes: groups and paths. src/web is src/web.rs and src/web/; a path may end in *.
 #             The pair's inputs are added, and so are the scenarios and the files in tests/ that the command names.
 #   minutes   the measured time on two cores, or else an estimate; at most 60, except under Xen
+#   shorter   the proof that CI runs instead, if its host is too slow for this one
 #
 # `make prove NAME=release-set` covers each layout, hypervisor, Debian release, fencing method and feature. Keep that set within 8 hours.
 # Of the proofs without a record, the first here runs first.
@@ -110,6 +111,7 @@ proofs:
     inputs: [ENGINE, INSTALL, FENCING, PER_VM, STATUS, OPERATIONS, VMS, BACKUP, NETWORK, src/diagnosis/preflight, src/command/check,
       src/command/config, src/command/plan, tests/scenarios/everyday]
     minutes: 26
+    shorter: rehearse
   - name: install-ocfs2
     part_of: [release-set]
     claim: with OCFS2 on Debian 13, the installation, fencing and a live migration work, and a second installation changes nothing

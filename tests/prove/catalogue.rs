@@ -41,6 +41,7 @@ pub(crate) struct Proof {
     /// After loading, this contains only paths, including the paths from the proof's groups, pair and command.
     pub(crate) inputs: Vec<String>,
     pub(crate) minutes: u64,
+    pub(crate) shorter: Option<String>,
 }
 
 impl Catalogue {

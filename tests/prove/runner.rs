@@ -22,6 +22,9 @@ pub(crate) struct Selection {
     /// Without names: start only the proofs that are expected to finish within this time
     #[arg(long, default_value_t = 60)]
     pub(crate) minutes: u64,
+    /// With names: if a proof is not expected to end within this time after `--began`, run its `shorter` proof instead
+    #[arg(long, value_name = "MINUTES")]
+    pub(crate) deadline: Option<u64>,
 }
 
 pub(crate) struct Runner<'a> {
@@ -39,6 +42,14 @@ impl Runner<'_> {
             self.stalest(selection.minutes, summary)?;
         }
         for proof in named {
+            let is_late = selection.deadline.is_some_and(|deadline| summary.minutes() + proof.minutes > deadline);
+            let proof = match &proof.shorter {
+                Some(shorter) if is_late => {
+                    println!("== {} is left out, because it would not end in time; {shorter} runs instead", proof.name);
+                    self.catalogue.named(std::slice::from_ref(shorter))?[0]
+                }
+                _ => proof,
+            };
             summary.phases.push(self.prove(proof)?);
         }
         Ok(())

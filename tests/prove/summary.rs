@@ -68,6 +68,11 @@ impl Summary {
         Self { began: began.unwrap_or_else(|| Timestamp::now().as_second()), phases }
     }
 
+    /// The time since the caller began.
+    pub(crate) fn minutes(&self) -> u64 {
+        since("", self.began).seconds / 60
+    }
+
     pub(crate) fn total(&self) -> Counts {
         let all = || self.phases.iter().filter_map(|phase| phase.counts);
         Counts { passed: all().map(|it| it.passed).sum(), failed: all().map(|it| it.failed).sum() }

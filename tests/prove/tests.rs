@@ -70,7 +70,7 @@ impl Repository {
         let text = format!(
             "groups: {{ PAGE: [src/web, tests/new, tests/passes.yaml] }}\npairs: [{{ name: none, title: T, about: A, inputs: [] }}]\nproofs:\n\
              - {{ name: web, part_of: [both], claim: C, pair: none, command: {command:?}, inputs: [PAGE], minutes: 5 }}\n\
-             - {{ name: backup, part_of: [both], claim: C, pair: none, command: ':', inputs: [src/back*], minutes: 30 }}\n"
+             - {{ name: backup, part_of: [both], claim: C, pair: none, command: ':', inputs: [src/back*], minutes: 30, shorter: web }}\n"
         );
         fs::write(repository.0.path().join(catalogue::FILE), text).unwrap();
         repository.sh(COMMIT);
@@ -83,9 +83,18 @@ impl Repository {
 
     /// Returns the names of what has run, and the closing line.
     fn run(&self, names: &[&str], minutes: u64, altered_by: Option<&str>) -> anyhow::Result<String> {
-        let (root, mut summary) = (self.0.path(), Summary::new(None));
-        let selection = Selection { names: names.iter().map(|it| (*it).to_owned()).collect(), minutes };
-        Runner { root, catalogue: &Catalogue::load(root)?, altered_by }.run(&selection, &mut summary)?;
+        let names = names.iter().map(|it| (*it).to_owned()).collect();
+        self.run_selection(&Selection { names, minutes, deadline: None }, None, altered_by)
+    }
+
+    fn run_selection(
+        &self,
+        selection: &Selection,
+        began: Option<i64>,
+        altered_by: Option<&str>,
+    ) -> anyhow::Result<String> {
+        let (root, mut summary) = (self.0.path(), Summary::new(began));
+        Runner { root, catalogue: &Catalogue::load(root)?, altered_by }.run(selection, &mut summary)?;
         let names: Vec<_> = summary.phases.iter().map(|phase| phase.name.as_str()).collect();
         Ok(format!("{}: {}", names.join(" "), summary.to_string().lines().last().unwrap()))
     }
@@ -159,6 +168,16 @@ fn the_stalest_proofs_that_fit_are_run() {
         .sh("sed -i 's/date: .*/date: 2001-01-01T00:00:00Z/; 1,/^web/s/date: 2001/date: 2000/' tests/passes.yaml");
     assert_eq!(repository.state_of_web(), State::Expired);
     assert_eq!(run(60), "backup web: 2 passed, 0 failed");
+}
+
+#[test]
+fn a_proof_that_would_miss_the_deadline_gives_way_to_its_shorter_proof() {
+    let (repository, began) = (Repository::new(":"), jiff::Timestamp::now().as_second() - 50 * 60);
+    for (name, deadline, ran) in [("backup", 90, "backup"), ("backup", 70, "web"), ("web", 10, "web")] {
+        let selection = Selection { names: vec![name.to_owned()], minutes: 0, deadline: Some(deadline) };
+        let said = repository.run_selection(&selection, Some(began), None).unwrap();
+        assert_eq!(said, format!("packages and build {ran}: 1 passed, 0 failed"));
+    }
 }
 
 #[test]
