@@ -92,8 +92,8 @@ fn daily_commands() -> Vec<(&'static str, &'static str, Value)> {
     vec![
         (
             "vm-add",
-            "vm add shop --image blank --bridge none --disk 1G --prefer node1",
-            shop(json!({"image": "blank", "bridge": "none", "disk": "1G", "prefer": "node1"})),
+            "vm add shop --image demo --bridge none --disk 1G --prefer node1",
+            shop(json!({"image": "demo", "bridge": "none", "disk": "1G", "prefer": "node1"})),
         ),
         ("vm-move", "vm move shop node2", shop(json!({"node": "node2"}))),
         ("vm-change", "vm change shop --memory 1G", shop(json!({"memory": "1G"}))),
@@ -116,6 +116,8 @@ fn daily_commands() -> Vec<(&'static str, &'static str, Value)> {
         ("vm-remove", "vm remove shop --delete-disk --confirm shop", remove("shop")),
         ("node-drain", "node drain node2", json!({"name": "node2"})),
         ("node-resume", "node resume node2", json!({"name": "node2"})),
+        ("node-drain", "node drain node1", json!({"name": "node1"})),
+        ("node-resume", "node resume node1", json!({"name": "node1"})),
     ]
 }
 
@@ -147,13 +149,15 @@ fn daily_work() {
             };
             let form: Vec<String> = values.as_object().unwrap().iter().map(field).collect();
             let (status, text) = ask(&format!("POST /run/{id}"), &form.join("&"));
-            assert_eq!(status, 202, "{id}: {text}");
+            assert_eq!(status, 201, "{id}: {text}");
             await_job(text.rsplit('/').next().unwrap());
         };
         let by_api = |id: &str, values: &Value| {
             await_job(&body(ask(&format!("POST /api/run/{id}"), &values.to_string()))["id"].to_string());
         };
         set_up_backups(&cluster);
+        // A VM stays where a drain has put it, so each round begins and ends with all VMs on node2.
+        cluster.on(1, "hapair node drain node1 2>&1 && hapair node resume node1 2>&1");
         let work = daily_commands();
         let shell: Vec<_> =
             work.iter().map(|(_, line, _)| timed(|| drop(cluster.on(1, &format!("hapair {line} 2>&1"))))).collect();
