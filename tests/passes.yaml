@@ -165,10 +165,10 @@ install-everyday:
   seconds: 1552
   inputs: a5e1f072b74d395f
 install-ocfs2:
-  commit: a5915838
-  date: 2027-01-08T10:58:48Z
-  seconds: 843
-  inputs: f2697ac43eff218a
+  commit: 09fa40f4
+  date: 2027-01-10T09:53:35Z
+  seconds: 984
+  inputs: 78b744efb1d58dca
 installed-12:
   commit: 0c7d00db
   date: 2027-01-04T09:23:07Z
@@ -255,10 +255,10 @@ redfish:
   seconds: 25
   inputs: e25e25a3b2fae28c
 rehearse:
-  commit: 0fe67fe6
-  date: 2027-01-01T21:35:39Z
-  seconds: 742
-  inputs: 927e4dff74e3f8de
+  commit: 09fa40f4
+  date: 2027-01-10T10:13:25Z
+  seconds: 1189
+  inputs: 6a4d8abc18e17691
 rehearse-xen:
   commit: 6cada13c
   date: 2027-01-01T20:44:00Z
