@@ -101,7 +101,7 @@ proofs:
     pair: none
     command: make test
     inputs: [src, steps, templates, tests, Cargo.toml, Cargo.lock, build.rs, Makefile]
-    minutes: 25
+    minutes: 35
   - name: install-everyday
     part_of: [release-set]
     claim: an installation completes although it is killed twice; each node fences its peer; a guest is live-migrated, and keeps its synced data
@@ -118,7 +118,7 @@ proofs:
     pair: fresh
     command: cargo test --offline --test rehearsal -- --ignored --nocapture the_tutorials_own_design
     inputs: [ENGINE, INSTALL, FENCING, OCFS2, src/diagnosis/preflight]
-    minutes: 25
+    minutes: 17
   - name: rehearse
     claim: "`hapair rehearse` passes when run as a user would run it; the rehearsal uses QEMU instead if KVM works on the host"
     pair: fresh
