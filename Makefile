@@ -1,4 +1,4 @@
-# make rehearse      the main job, for real, on two throw-away machines (a quarter of an hour); ARGS=--with-apt installs every package with apt
+# make rehearse      the main job, for real, on two throw-away machines (15 to 20 minutes); ARGS=--with-apt installs every package with apt
 # make rehearse-xen  the same under real Xen in QEMU (minutes with KVM, one to two hours emulated)
 # make rehearse-kvm  the same with KVM in place of Xen (minutes with KVM, half an hour emulated)
 # make test          all tests and lints that need no pair of machines

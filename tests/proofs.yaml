@@ -111,7 +111,13 @@ proofs:
     inputs: [ENGINE, INSTALL, FENCING, PER_VM, STATUS, OPERATIONS, VMS, BACKUP, NETWORK, src/diagnosis/preflight, src/command/check,
       src/command/config, src/command/plan, tests/scenarios/everyday]
     minutes: 26
-    shorter: rehearse
+    shorter: install-plain
+  - name: install-plain
+    claim: the installation, fencing and a live migration work, and a second installation changes nothing; CI runs this proof on a slow host
+    pair: fresh
+    command: tests/rehearsal/run --engine uml --layout drbd-per-vm --no-outage
+    inputs: [ENGINE, INSTALL, FENCING, PER_VM, src/diagnosis/preflight]
+    minutes: 15
   - name: install-ocfs2
     part_of: [release-set]
     claim: with OCFS2 on Debian 13, the installation, fencing and a live migration work, and a second installation changes nothing
@@ -126,7 +132,7 @@ proofs:
     inputs: [ENGINE, INSTALL, FENCING, PER_VM, src/answers, src/cli, src/command.rs, src/exit.rs, src/diagnosis.rs, src/lib.rs, src/main.rs,
       src/features.rs, src/command/invocation, src/command/ignore, src/command/load, src/pair.rs, src/ui/report, templates/guest, templates/ssh,
       src/command/explain, src/command/render, src/command/steps]
-    minutes: 13
+    minutes: 20
   - name: kills
     claim: on the simulated pair, each operation is killed before each command that changes a node, and still ends with the same result as an
       uninterrupted run
