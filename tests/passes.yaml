@@ -169,6 +169,11 @@ install-ocfs2:
   date: 2027-01-10T09:53:35Z
   seconds: 984
   inputs: 78b744efb1d58dca
+install-plain:
+  commit: 67724a92
+  date: 2027-01-10T10:28:44Z
+  seconds: 878
+  inputs: ec4ab56618f6e241
 installed-12:
   commit: 0c7d00db
   date: 2027-01-04T09:23:07Z

@@ -43,6 +43,13 @@ fn every_input_exists() {
 }
 
 #[test]
+fn every_shorter_proof_exists() {
+    let catalogue = Catalogue::load(project()).unwrap();
+    let names: Vec<String> = catalogue.proofs.iter().filter_map(|proof| proof.shorter.clone()).collect();
+    assert_eq!(catalogue.named(&names).unwrap().len(), names.len());
+}
+
+#[test]
 fn only_proofs_under_xen_take_over_an_hour() {
     for proof in Catalogue::load(project()).unwrap().proofs {
         assert!(proof.minutes <= 60 || proof.name.contains("xen"), "split {}", proof.name);
