@@ -226,7 +226,14 @@ proofs:
     command: FROM=cf20755c WITNESS=levels tests/lab/run install link-encryption one-new-address
     inputs: [PER_VM, src/drill/link.sh, src/command/readdress, steps/operations/tunnel_off.sh, steps/06a*, templates/link, src/pair/link_encryption,
       src/command/rotate_keys, tests/lab/disks.sh]
-    minutes: 15
+    minutes: 60
+  - name: link-encryption-ocfs2
+    claim: a pair of 0.3.0 with OCFS2 is upgraded and gets an encrypted link in one install, under a writing guest; DRBD and OCFS2 stay
+      connected, and a failover works on that link
+    pair: saved
+    command: FROM=cf20755c LAYOUT=ocfs2 tests/lab/run shared-tunnel power-cut:1 power-on:1
+    inputs: [OCFS2, steps/06a*, templates/link, src/pair/link_encryption, tests/lab/disks.sh]
+    minutes: 35
   - name: encryption
     part_of: [release-set]
     claim: a pair of 0.3.0 is encrypted under a writing guest although hapair is killed twice, and its raw disks then show no record; both
@@ -854,6 +861,8 @@ not_proved:
     `preseed.cfg` beyond its syntax, routes in the `up` commands of ifupdown, and machines as the installer of Debian 13 leaves them."
   - "The image: a vendor's BMC, a physical server and its screen, a network with DHCP, Debian 13, Xen, OCFS2, a build by a user other than root,
     `hapair update` on the installed system (tried once by hand), and the manual's commands that replace a disk of the RAID."
+  - "Encrypted disks: a real TPM, `unlock: tpm` without Tang, Debian 13, Xen, an initramfs with all drivers, and the wizard's questions."
+  - "The encrypted link: Debian 13 and Xen."
   - "Updates, on rehearsal machines: the order of the stages of `update --release`."
   - "Comparison of the copies, on rehearsal machines: the timer that starts the comparison."
   - "The soak test, on rehearsal machines: a random sequence with four guests or on Debian 13; a link failure during a backup; a live migration
