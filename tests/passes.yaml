@@ -199,6 +199,11 @@ levels-13:
   date: 2027-01-04T05:45:51Z
   seconds: 2087
   inputs: 59d1fcaca3dda176
+link-encryption:
+  commit: a33d4f41
+  date: 2027-01-10T14:25:16Z
+  seconds: 4243
+  inputs: 1def7d99cda1f707
 login:
   commit: 6cada13c
   date: 2027-01-01T19:15:51Z
