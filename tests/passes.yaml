@@ -204,6 +204,11 @@ link-encryption:
   date: 2027-01-10T14:25:16Z
   seconds: 4243
   inputs: 1def7d99cda1f707
+link-encryption-ocfs2:
+  commit: cc8f51d8
+  date: 2027-01-10T14:50:58Z
+  seconds: 1533
+  inputs: 66d82a59f8637ce5
 login:
   commit: 6cada13c
   date: 2027-01-01T19:15:51Z

@@ -233,7 +233,7 @@ proofs:
     pair: saved
     command: FROM=cf20755c LAYOUT=ocfs2 tests/lab/run shared-tunnel power-cut:1 power-on:1
     inputs: [OCFS2, steps/06a*, templates/link, src/pair/link_encryption, tests/lab/disks.sh]
-    minutes: 35
+    minutes: 26
   - name: encryption
     part_of: [release-set]
     claim: a pair of 0.3.0 is encrypted under a writing guest although hapair is killed twice, and its raw disks then show no record; both
