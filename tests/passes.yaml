@@ -30,10 +30,10 @@ backups:
   seconds: 4612
   inputs: e9a4463b2cd359cd
 bad-block:
-  commit: 6cada13c
-  date: 2027-01-01T19:21:14Z
-  seconds: 322
-  inputs: 822e4a262408e28a
+  commit: d9ef2ab7
+  date: 2027-01-10T14:58:59Z
+  seconds: 472
+  inputs: 20dc19ba96782d1b
 bad-shared-block:
   commit: e3ec5fee
   date: 2027-01-02T03:37:55Z
@@ -265,10 +265,10 @@ real-servers:
   seconds: 278
   inputs: d3dae04a75e8db20
 redfish:
-  commit: 26426c58
-  date: 2027-01-01T15:27:19Z
-  seconds: 25
-  inputs: e25e25a3b2fae28c
+  commit: d9ef2ab7
+  date: 2027-01-10T14:59:44Z
+  seconds: 44
+  inputs: 80d3d7020f37727f
 rehearse:
   commit: 09fa40f4
   date: 2027-01-10T10:13:25Z
