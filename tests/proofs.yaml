@@ -862,7 +862,8 @@ not_proved:
   - "The image: a vendor's BMC, a physical server and its screen, a network with DHCP, Debian 13, Xen, OCFS2, a build by a user other than root,
     `hapair update` on the installed system (tried once by hand), and the manual's commands that replace a disk of the RAID."
   - "Encrypted disks: a real TPM, `unlock: tpm` without Tang, Debian 13, Xen, an initramfs with all drivers, and the wizard's questions."
-  - "The encrypted link: Debian 13 and Xen."
+  - "The encrypted link: Debian 13 and Xen. With OCFS2, a node that returns after a power failure may need `hapair recover retry fs-r0`; the cause
+    is unknown."
   - "Updates, on rehearsal machines: the order of the stages of `update --release`."
   - "Comparison of the copies, on rehearsal machines: the timer that starts the comparison."
   - "The soak test, on rehearsal machines: a random sequence with four guests or on Debian 13; a link failure during a backup; a live migration
